@@ -24,16 +24,15 @@ type Config struct {
 	// Enable makes the leader claim the prefix and write the archive. Even if Enable is false, the archiver checks whether a cluster
 	// with a claim has been ended, and looks up the prefix's owner for a restored cluster.
 	Enable bool
-	// Interval is the maximum time between a change and the upload of the segment that contains the change.
+	// Interval is the maximum time between a change and the upload of the segment containing the change.
 	Interval time.Duration
-	// A new base is due once the segments after the last base are larger than both that base and BaseBytes, or once there are
-	// BaseSegments of them.
+	// A new base is due once the segments after the last base are larger than both the last base and BaseBytes, or once there are
+	// BaseSegments such segments.
 	BaseBytes    int64
 	BaseSegments int
-	// ListInterval is how often the archive is listed and its new objects are read back, to find missing or corrupt objects. 0 means
-	// one hour.
+	// ListInterval is how often the archive is listed and new objects are read back, to find missing or corrupt objects. 0 means one hour.
 	ListInterval time.Duration
-	// MaxBaseAge makes a new base due once the last base is this old and segments follow it. Older bases and segments, which contain
+	// MaxBaseAge makes a new base due once the last base is this old and is followed by segments. Older bases and segments, which contain
 	// inline records, can then be deleted one window later. 0 means no limit.
 	MaxBaseAge time.Duration
 }
@@ -43,7 +42,7 @@ func DefaultConfig() Config {
 	return Config{Enable: true, Interval: 5 * time.Second, BaseBytes: 64 << 20, BaseSegments: 10_000}
 }
 
-// Validate returns an error that identifies the first invalid field.
+// Validate returns an error identifying the first invalid field.
 func (c *Config) Validate() error {
 	return cmp.Or(configerr.AtLeast("Interval", c.Interval, time.Millisecond), configerr.AtLeast("BaseBytes", c.BaseBytes, 1), configerr.AtLeast("BaseSegments", c.BaseSegments, 1))
 }
@@ -58,7 +57,7 @@ const (
 	turnTimeout = time.Minute
 )
 
-// Archiver writes the archive while its node is the leader. Its methods are safe for concurrent use.
+// Archiver writes the archive while the local node is the leader. The methods are safe for concurrent use.
 type Archiver struct {
 	config  Config
 	node    *raftnode.Node
@@ -67,7 +66,7 @@ type Archiver struct {
 	metrics *metrics
 	health  health
 
-	// terms acts as a lock. It holds the current term while Run is between steps and no caller is using the term.
+	// terms acts as a lock. The channel holds the current term while Run is between steps and no caller is using the term.
 	terms chan *term
 }
 
@@ -92,12 +91,13 @@ func NewArchiver(config Config, node *raftnode.Node, objects objectstore.Store, 
 	return a
 }
 
-// Run archives until ctx is canceled, and then uploads the entries that it has collected. Pass Run to Node.WhileLeading.
+// Run archives until ctx is canceled, and then uploads the entries collected so far. Pass Run to Node.WhileLeading.
 func (a *Archiver) Run(ctx context.Context) {
 	t := &term{Archiver: a, ctx: ctx, at: layout.Location(a.node.Status().ClusterID)}
 	for ctx.Err() == nil {
 		pause := min(pollInterval, a.config.Interval/2)
-		// errCopied only reports that the other side of a fork has run. Uploads continue, so that error causes no longer pause.
+		// A failed step is followed by a longer pause. errCopied is exempt: it only reports that the other side of a fork has run, and
+		// uploads continue. With a backlog of log entries, there is no pause.
 		if err := t.step(ctx, false); err != nil && !errors.Is(err, errCopied) {
 			pause = min(retryPause, a.config.Interval)
 		} else if t.writer != nil && t.writer.backlog {
@@ -116,8 +116,7 @@ func (a *Archiver) Run(ctx context.Context) {
 	a.health.reset()
 }
 
-// RunOnce waits until every change that was committed before the call can be restored from the archive. It returns the newest
-// restorable index.
+// RunOnce waits until every change committed before the call can be restored from the archive, and returns the newest restorable index.
 func (a *Archiver) RunOnce(ctx context.Context) (index uint64, err error) {
 	committed, err := a.node.Committed(ctx)
 	for done := false; err == nil && !done; {
@@ -140,7 +139,7 @@ func (a *Archiver) RunOnce(ctx context.Context) (index uint64, err error) {
 	return index, err
 }
 
-// Flush uploads the committed entries that are not yet archived, if this node is writing the archive. It does not wait for a base.
+// Flush uploads the committed entries that are not yet archived, if this node is writing the archive. Flush does not wait for a base.
 func (a *Archiver) Flush(ctx context.Context) error {
 	// Committed fails on any node but the leader. Flush then does nothing, and returns no error.
 	if _, err := a.node.Committed(ctx); err != nil || a.node.Lineage().Archive != store.ArchiveOwned {
@@ -183,7 +182,7 @@ func (t *term) step(ctx context.Context, now bool) error {
 	case lineage.Archive == store.ArchiveAbandoned:
 		err = t.clearAbandoned(ctx)
 	}
-	// A cluster that has ever claimed the prefix checks once per interval whether another cluster has ended it.
+	// A cluster that has ever claimed the prefix checks once per interval whether another cluster has written the ended marker.
 	if lineage.Claim > 0 && lineage.Archive != store.ArchiveEnded && (now || time.Since(t.endCheckedAt) >= t.config.Interval) {
 		t.endCheckErr = t.lookForEnd(ctx)
 	}
@@ -197,7 +196,7 @@ func (t *term) step(ctx context.Context, now bool) error {
 	return err
 }
 
-// write runs one step of the writer, and creates the writer if necessary. It stops the writer if a fork is detected. If now is set, the
+// write runs one step of the writer, and creates the writer if necessary. The writer is stopped if a fork is detected. If now is set, the
 // step does not wait for intervals to elapse.
 func (t *term) write(ctx context.Context, lineage store.Lineage, now bool) (err error) {
 	if t.writer == nil {

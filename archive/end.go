@@ -9,7 +9,7 @@ import (
 	"github.com/cpnode/cpnode/objectstore"
 )
 
-// Copy is the status that a mirror has recorded in its target prefix. It is zero until the mirror has caught up for the first time.
+// Copy is the status that a mirror has recorded in the target prefix. The status is zero until the mirror has caught up for the first time.
 type Copy struct {
 	// Source is the location of the store that the mirror copies from.
 	Source string `json:"source"`
@@ -43,8 +43,8 @@ func IsCopy(ctx context.Context, objects objectstore.Store, owners []Owner, clus
 }
 
 // TakeBackClaim turns a mirrored claim back into the cluster's own claim, if an operator copied the claim back from a mirror's copy along
-// with lost objects. A mirrored claim is one that a mirror wrote, and marks its store as a copy. location is the store's location, in the
-// form of MirrorConfig.SourceLocation. The result reports whether the store proved to be the cluster's own store.
+// with lost objects. A mirrored claim was written by a mirror, and marks the store as a copy. location is the store's location, in the form
+// of MirrorConfig.SourceLocation. The result reports whether the store proved to be the cluster's own store.
 func TakeBackClaim(ctx context.Context, objects objectstore.Store, o Owner, location string) (bool, error) {
 	b := layout.Bucket{Objects: objects}
 	claim, err := b.ReadClaim(ctx, layout.Owner(o))
@@ -58,9 +58,9 @@ func TakeBackClaim(ctx context.Context, objects objectstore.Store, o Owner, loca
 	return true, b.PutJSON(ctx, layout.Owner(o).Key(), own)
 }
 
-// End permanently ends a cluster by writing a marker to the cluster's own object store, which need not still contain the cluster's
-// claim. The cluster notices the marker within one Config.Interval of reaching that store. by is the ID of the cluster that replaces it
-// on another prefix, or empty. End rejects a store that is evidently a copy, because the cluster would never see the marker there.
+// End permanently ends a cluster by writing a marker to the cluster's own object store, which need not still contain the cluster's claim.
+// The cluster notices the marker within one Config.Interval of reaching the store. by is the ID of the replacing cluster, which runs on
+// another prefix, or empty. End rejects a store that is evidently a copy, because the cluster would never see the marker there.
 func End(ctx context.Context, objects objectstore.Store, cluster, by string) error {
 	if !layout.IsClusterID(cluster) {
 		return fmt.Errorf("%q is not a cluster ID", cluster)
@@ -75,8 +75,8 @@ func End(ctx context.Context, objects objectstore.Store, cluster, by string) err
 		if err != nil {
 			return err
 		}
-		// The store is a copy if a mirror wrote the cluster's claim or the newest claim. A claim that the replacing cluster wrote itself
-		// shows that the store is that cluster's store.
+		// The store is a copy if a mirror wrote the cluster's claim or the newest claim. If the replacing cluster (by) has written its own
+		// claim here, the store belongs to the replacing cluster, and is rejected too.
 		isCopy := copied != nil && (o.ClusterID == cluster || i == len(owners)-1)
 		if isCopy || (copied == nil && o.ClusterID == by) {
 			return fmt.Errorf("this object store holds a copy, which cluster %s does not read: "+

@@ -14,13 +14,14 @@ import (
 const maxDueFiles = 100_000
 
 // RaiseFloor raises the floor past the states from before windowStart, in Unix ms, so that the operation get-files-to-delete lists the
-// files that were marked for deletion before that time. It also deletes the bases and segments that only those states needed. It does
-// nothing in a cluster without an archive.
+// files marked for deletion before windowStart. RaiseFloor also deletes the bases and segments that only the earlier states needed, and
+// does nothing in a cluster without an archive.
 func (a *Archiver) RaiseFloor(ctx context.Context, windowStart int64) error {
 	lineage := a.node.Lineage()
-	// While the node cannot trust the age of the deletion marks, MarkedBefore returns a time that no mark precedes.
+	// A deletion mark records when a file was marked for deletion. While the node cannot trust the age of the marks, MarkedBefore returns a
+	// time before every mark, so nothing becomes due.
 	windowStart = a.node.MarkedBefore(windowStart)
-	// A cluster that has taken over the prefix (Inherits) deletes nothing for one window after its claim, so that a wrong restore can be
+	// A cluster that has taken over the prefix (Inherits) deletes nothing for one window after the claim, so that a wrong restore can be
 	// undone.
 	if lineage.Archive != store.ArchiveOwned || lineage.Inherits && lineage.Floor == 0 && lineage.ClaimedAt >= windowStart {
 		return nil
@@ -47,8 +48,8 @@ func (a *Archiver) RaiseFloor(ctx context.Context, windowStart int64) error {
 	return nil
 }
 
-// lastMark returns the highest log index at which a file or table was marked for deletion, among the marks made before the given time,
-// or 0 if there are none. The floor must reach that index before the marked objects may be deleted.
+// lastMark returns the highest log index at which a file or table was marked for deletion, among the marks made before the given time, or 0
+// if there are none. The floor must reach the returned index before the marked objects may be deleted.
 func (a *Archiver) lastMark(ctx context.Context, before int64) (index uint64, err error) {
 	files := 0
 	_, err = a.node.View(ctx, raftnode.ReadOptions{}, func(tx *store.ReadTx) error {
@@ -69,11 +70,12 @@ func (a *Archiver) lastMark(ctx context.Context, before int64) (index uint64, er
 	return index, err
 }
 
-// raiseFloor raises the floor to the index wanted, or to the newest base from before windowStart if that index is higher. It writes the
+// raiseFloor raises the floor to the index wanted or to the newest base from before windowStart, whichever is higher. raiseFloor writes the
 // floor to the bucket, commits the floor, and then deletes the obsolete bases and segments.
 func (w *writer) raiseFloor(ctx context.Context, wanted uint64, windowStart int64) error {
 	old, _ := w.catalog.NewestBase(func(b layout.Base) bool { return b.TimeMs < windowStart })
 	floor := w.firstRestorable(max(wanted, old.Index))
+	// The floor stays if it is already high enough, or if nothing from the new index on is restorable (floor is 0).
 	if max(wanted, old.Index) <= w.node.Lineage().Floor || floor == 0 {
 		w.removeLeftovers(ctx)
 		return nil
@@ -100,9 +102,9 @@ func (w *writer) raiseFloor(ctx context.Context, wanted uint64, windowStart int6
 	return nil
 }
 
-// removeLeftovers deletes bases and segments below the committed floor when the floor has not moved, because in an idle cluster the
-// floor may never move again. Leftovers exist if a deletion failed, a PUT arrived late, or a base was completed after the floor had
-// passed it.
+// removeLeftovers deletes bases and segments below the committed floor when the floor has not moved, because in an idle cluster the floor
+// may never move again. Leftovers exist if a deletion failed, a PUT arrived late, or a base was completed after the floor had passed the
+// base's index.
 func (w *writer) removeLeftovers(ctx context.Context) {
 	lineage := w.node.Lineage()
 	if lineage.Archive != store.ArchiveOwned || lineage.Floor == 0 {
@@ -113,7 +115,7 @@ func (w *writer) removeLeftovers(ctx context.Context) {
 	}
 }
 
-// firstRestorable returns the lowest restorable index that is at least the given index, or 0 if there is none.
+// firstRestorable returns the lowest restorable index at or above the given index, or 0 if there is none.
 func (w *writer) firstRestorable(index uint64) uint64 {
 	for _, r := range w.catalog.Ranges() {
 		if r.Last >= index {
@@ -123,8 +125,8 @@ func (w *writer) firstRestorable(index uint64) uint64 {
 	return 0
 }
 
-// removeObsolete deletes the bases and segments below a committed floor. Once per term, it also deletes the archives of earlier owners
-// that have ended.
+// removeObsolete deletes the bases and segments below a committed floor. Once per term, removeObsolete also deletes the archives of earlier
+// owners that have ended.
 func (w *writer) removeObsolete(ctx context.Context, floor uint64) error {
 	if err := w.bucket.Delete(ctx, w.catalog.DropBelow(floor)...); err != nil || w.removedEnded {
 		return err

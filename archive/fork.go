@@ -18,11 +18,11 @@ import (
 )
 
 // A copy of a data directory has the same cluster ID and claim as the original. If both run, their Raft logs diverge, which is called a
-// fork. Each side regards the other side's objects as orphans, which are objects that the state does not refer to, and nothing shows which
-// side has the records that matter.
+// fork. Each side regards the other side's objects as orphans, which are objects unknown to the state, and nothing shows which side has the
+// records that matter.
 //
-// Invariant: once a leader has found archived entries that are not in its log, neither side deletes an orphan or raises the floor until
-// the operator abandons the archive or restores from it. The evidence is temporary, because the log grows past the archive and is
+// Invariant: once a leader has found archived entries that are not in its log, neither side deletes an orphan or raises the floor until the
+// operator abandons the archive or restores from the archive. The evidence is temporary, because the log grows past the archive and is
 // compacted, and the other side may never see the evidence. So the leader records the fork with a marker in the bucket.
 
 // comparison is the result of comparing a part of the archive with the Raft log. Among several results, the greatest value prevails.
@@ -51,7 +51,8 @@ func (a *Archiver) fingerprintAt(index uint64) string {
 	return fingerprint(&entry)
 }
 
-// compareEntry compares the committed log entry at an index with the fingerprint that the archive has for that index.
+// compareEntry compares the committed log entry at an index with archived, the archive's fingerprint (hash of Raft term and data) for the
+// same index. The result is unknownHistory if either fingerprint is unavailable.
 func (w *writer) compareEntry(index uint64, archived string) comparison {
 	switch own := w.fingerprintAt(index); {
 	case own == "" || archived == "":
@@ -62,7 +63,8 @@ func (w *writer) compareEntry(index uint64, archived string) comparison {
 	return sameHistory
 }
 
-// compareBase compares the fingerprint in a base's manifest with the Raft log.
+// compareBase checks whether a base belongs to this cluster's history. The base's manifest has a fingerprint (hash) of the log entry at the
+// base's index, which is compared with the Raft log. A missing or corrupt manifest yields unknownHistory.
 func (w *writer) compareBase(ctx context.Context, b layout.Base) (comparison, error) {
 	var m layout.Manifest
 	err := w.bucket.GetJSON(ctx, w.at.Manifest(b), &m)
@@ -88,7 +90,7 @@ func (w *writer) isAhead(ctx context.Context, index uint64) (ahead bool, _ error
 	if err != nil || index <= committed.AppliedIndex {
 		return false, err
 	}
-	// A deposed leader sees its successor's segments, so confirm with a linearizable read.
+	// A deposed leader sees the next leader's segments, which are no sign of a fork. So confirm with a linearizable read.
 	_, err = w.node.View(ctx, raftnode.ReadOptions{Level: raftnode.Linearizable}, func(tx *store.ReadTx) error {
 		ahead = index > tx.Meta().AppliedIndex
 		return nil
@@ -96,7 +98,8 @@ func (w *writer) isAhead(ctx context.Context, index uint64) (ahead bool, _ error
 	return ahead, err
 }
 
-// compareTail compares the archive's last entry, from a segment or a base, with the Raft log.
+// compareTail compares the archive's last entry, from a segment or a base, with the Raft log, to detect a fork. An archive that extends
+// beyond the committed log belongs to another history.
 func (w *writer) compareTail(ctx context.Context) (comparison, error) {
 	tail := w.catalog.Tail()
 	if ahead, err := w.isAhead(ctx, tail); ahead || err != nil {
@@ -114,8 +117,8 @@ func (w *writer) compareTail(ctx context.Context) (comparison, error) {
 	return w.compareBase(ctx, newest)
 }
 
-// checkTail returns errForked if appending to the archive might join two histories. Normally it accepts a last entry that cannot be
-// compared, because Raft compacts its log. Once the archive has a fork marker, the last entry must provably match.
+// checkTail returns errForked if appending to the archive might join two histories. Normally a last entry is accepted even if no comparison
+// is possible, because Raft compacts the log. Once the archive has a fork marker, the last entry must provably match.
 func (w *writer) checkTail(ctx context.Context) error {
 	if !w.forked {
 		found, err := w.compareTail(ctx)
@@ -127,8 +130,9 @@ func (w *writer) checkTail(ctx context.Context) error {
 	return w.recordFork(ctx)
 }
 
-// checkAdditions compares the segments and bases that appear in a new listing, but not in the writer's catalog, with the Raft log. Such
-// additions need not be a fork: a PUT that timed out, or the previous leader's last PUT, also causes one.
+// checkAdditions compares the additions with the Raft log, and sets w.forked on a mismatch. Additions are the segments and bases that
+// appear in a new listing, but not in the writer's catalog. An addition need not be a fork, and can also stem from a timed-out PUT or the
+// previous leader's last PUT.
 func (w *writer) checkAdditions(ctx context.Context, listed *layout.Catalog) error {
 	ahead, err := w.isAhead(ctx, listed.Tail())
 	if err != nil {
@@ -199,7 +203,7 @@ func (w *writer) copyErr() error {
 	return nil
 }
 
-// CheckSoleWriter calls RunOnce, and then lists the archive again. It succeeds only if the archive shows no history other than this
+// CheckSoleWriter calls RunOnce, and then lists the archive again. The check succeeds only if the archive shows no history other than this
 // cluster's Raft log.
 func (a *Archiver) CheckSoleWriter(ctx context.Context) error {
 	if _, err := a.RunOnce(ctx); err != nil {
@@ -232,6 +236,7 @@ func CheckHistory(ctx context.Context, objects objectstore.Store, clusterID stri
 	}
 	index, err := committed()
 	switch {
+	// An archive that extends beyond the cluster's committed log was written by another copy.
 	case err != nil || c.Tail() > index:
 		return cmp.Or(err, errForked)
 	case c.Forked:

@@ -17,9 +17,9 @@ import (
 // formRecheck is the minimum time between two listings by an empty node that is waiting to form a cluster.
 const formRecheck = 2 * time.Second
 
-// MayForm returns a function for raftnode.Config.MayForm that prevents empty nodes from forming a cluster on a prefix that has an owner.
-// Such nodes have most likely lost their disks, and the new cluster would know nothing of the existing data. The function reuses its last
-// result for formRecheck. When it first allows a cluster, it warns if the prefix already contains other objects.
+// MayForm returns a function for raftnode.Config.MayForm that prevents empty nodes from forming a cluster on an owned prefix. Such nodes
+// have most likely lost their disks, and the new cluster would know nothing of the existing data. The function reuses its last result for
+// formRecheck. When first allowing a cluster, the function warns if the prefix already contains other objects.
 func MayForm(objects objectstore.Store, logger *slog.Logger) func(context.Context) error {
 	var refusal error
 	var checked time.Time

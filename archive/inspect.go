@@ -35,7 +35,7 @@ type Summary struct {
 	Copy *Copy `json:"copy,omitempty"`
 }
 
-// Inspect summarizes the archive of each owner of a prefix, oldest owner first. It does not write to the store.
+// Inspect summarizes the archive of each owner of a prefix, oldest owner first. Inspect does not write to the store.
 func Inspect(ctx context.Context, objects objectstore.Store) ([]Summary, error) {
 	b := layout.Bucket{Objects: objects}
 	owners, err := b.Owners(ctx)
@@ -44,7 +44,7 @@ func Inspect(ctx context.Context, objects objectstore.Store) ([]Summary, error) 
 	}
 	summaries := []Summary{}
 	for i, o := range owners {
-		// A cluster may have claimed the prefix several times. Summarize its archive once, under its newest claim.
+		// A cluster may have claimed the prefix several times. Summarize the cluster's archive once, under the newest claim.
 		if slices.ContainsFunc(owners[i+1:], func(later layout.Owner) bool { return later.ClusterID == o.ClusterID }) {
 			continue
 		}

@@ -34,8 +34,8 @@ type Loss struct {
 	LaterOffsets int64 `json:"later_offsets"`
 }
 
-// FindLoss checks that the objects exist for the state that Replay wrote to path. It returns nil if no object is missing, and
-// ErrOutOfWindow if the owner may have deleted the missing objects since the replay. It needs disk space for a second state next to
+// FindLoss checks that the objects exist for the state that Replay wrote to path. The result is nil if no object is missing, and
+// ErrOutOfWindow if the owner may have deleted the missing objects since the replay. FindLoss needs disk space for a second state next to
 // path.
 func FindLoss(ctx context.Context, objects objectstore.Store, at Point, path string) (*Loss, error) {
 	state, err := store.Open(path, store.Options{Sync: store.SyncNever})
@@ -55,8 +55,8 @@ type lossFinder struct {
 	oldest  []store.File // the first few missing files, sorted by ID
 }
 
-// find describes the missing objects of the state at the given point, and searches for the newest earlier state that has all its objects.
-// It checks only the files whose ID is greater than after. It returns nil if no object is missing, and ErrOutOfWindow if the owner may
+// find describes the missing objects of the state at the given point, and searches for the newest earlier state whose objects all exist.
+// Only the files whose ID is greater than after are checked. find returns nil if no object is missing, and ErrOutOfWindow if the owner may
 // have deleted the missing objects.
 func (f *lossFinder) find(ctx context.Context, at Point, after uint64) (*Loss, error) {
 	loss := &Loss{At: at}
@@ -83,7 +83,8 @@ func (f *lossFinder) find(ctx context.Context, at Point, after uint64) (*Loss, e
 	return loss, err
 }
 
-// lookUp counts in loss the missing objects of the files whose ID is greater than after, and keeps the oldest files in f.oldest.
+// lookUp counts in loss the missing objects of the files whose ID is greater than after, and keeps the oldest of the missing files in
+// f.oldest.
 func (f *lossFinder) lookUp(ctx context.Context, after uint64, loss *Loss) error {
 	return f.state.View(func(tx *store.ReadTx) error {
 		files := func(fn func(store.File) bool) error {
@@ -102,7 +103,7 @@ func (f *lossFinder) lookUp(ctx context.Context, after uint64, loss *Loss) error
 	})
 }
 
-// nameOffsets describes up to maxNamedRanges offset ranges that are stored in the oldest missing objects.
+// nameOffsets describes up to maxNamedRanges offset ranges stored in the oldest missing objects.
 func (f *lossFinder) nameOffsets() (names []string, _ error) {
 	err := f.state.View(func(tx *store.ReadTx) error {
 		name := func(k store.LogKey, l *store.Log, b *store.Batch) error {
@@ -124,8 +125,8 @@ func (f *lossFinder) nameOffsets() (names []string, _ error) {
 	return names, err
 }
 
-// compare replays the earlier state at an index, as a restore would, and records that state in loss.Complete. It sets loss.LaterOffsets to
-// the number of offsets that f.state has and the earlier state does not.
+// compare replays the earlier state at an index, as a restore would, and records the earlier state in loss.Complete. compare also sets
+// loss.LaterOffsets to the number of offsets that f.state has and the earlier state does not.
 func (f *lossFinder) compare(ctx context.Context, c *layout.Catalog, index uint64, loss *Loss) error {
 	earlier, err := replay.Start(ctx, replay.Source{Objects: f.objects, ToIndex: index}, c, f.scratch)
 	if err != nil {

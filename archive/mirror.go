@@ -21,7 +21,7 @@ type MirrorConfig struct {
 	Source, Target objectstore.Store
 	// SourceLocation identifies the source, and is recorded in the copy.
 	SourceLocation string
-	// TargetLocation identifies the target in the same way. It may be empty.
+	// TargetLocation identifies the target in the same way, and may be empty.
 	TargetLocation string
 	// SourceTables is the store of the cluster's table.store.url, or nil.
 	SourceTables objectstore.Store
@@ -43,7 +43,7 @@ type MirrorConfig struct {
 	// ReadData makes each sweep, the periodic cleanup of the copy, read every object that the copy's newest state needs, and replace
 	// corrupt objects.
 	ReadData bool
-	// Rebuild builds merged objects from the records in the copy, instead of downloading them. That saves transfer if the mirror runs
+	// Rebuild builds merged objects from the records in the copy, instead of downloading them. Rebuilding saves transfer if the mirror runs
 	// in the target's region, and adds transfer if the mirror runs in the source's region.
 	Rebuild bool
 	// ScratchDir needs space for two states, and for 1 GiB of objects in transit. Empty means the system's temporary directory.
@@ -65,15 +65,15 @@ type MirrorReport struct {
 	Lost    int64 `json:"lost_objects"`
 	// HasEnded means that the source cluster has ended, so the copy will receive nothing more from that cluster.
 	HasEnded bool `json:"source_has_ended,omitzero"`
-	// RebuiltBytes is the part of Bytes that was rebuilt from the copy.
+	// RebuiltBytes is the part of Bytes rebuilt from the copy.
 	RebuiltBytes int64 `json:"rebuilt_bytes,omitzero"`
 }
 
-// ErrMirrorStopped means that the mirror has found a condition under which it must not continue. The copy can still be restored.
+// ErrMirrorStopped means that the mirror has found a condition under which mirroring must not continue. The copy can still be restored.
 var ErrMirrorStopped = mirror.ErrStopped
 
-// Mirror keeps a copy of a cluster's archive, objects and tables in another store. [Restore] works from that copy at any time. Mirror
-// needs no connection to the cluster, and retries after failures of either store.
+// Mirror keeps a copy of a cluster's archive, objects and tables in another store. [Restore] works from the copy at any time. Mirror needs
+// no connection to the cluster, and retries after failures of either store.
 //
 // Mirror returns when ctx is canceled, or with ErrMirrorStopped. If c.Once is set, Mirror also returns when the copy has caught up, or
 // after several attempts have failed.

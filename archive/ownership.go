@@ -18,8 +18,8 @@ import (
 // withdrew their claims do not collide again.
 const claimRetry = time.Minute
 
-// Claim makes this cluster the owner of its prefix, including the objects of the clusters that it was restored from. All other owners
-// are ended. If the archive is disabled, the cluster becomes the owner without an archive.
+// Claim makes this cluster the owner of the prefix, including the objects of the clusters that this cluster was restored from. All other
+// owners are ended. If the archive is disabled, the cluster becomes the owner without an archive.
 func (a *Archiver) Claim(ctx context.Context) error {
 	if level := a.node.FeatureLevel(); level < ops.ArchiveLevel {
 		return errLevel(level)
@@ -41,7 +41,7 @@ func errLevel(level uint64) error {
 	return ops.Errorf(ops.UnsupportedFeatureLevel, "the archive needs feature level %d, and the cluster is at %d: run cpnode cluster upgrade", ops.ArchiveLevel, level)
 }
 
-// whyNoArchive returns an error that explains why a successful step did not write an archive.
+// whyNoArchive returns an error explaining why a successful step did not write an archive.
 func (t *term) whyNoArchive() error {
 	lineage := t.node.Lineage()
 	switch level := t.node.FeatureLevel(); {
@@ -89,8 +89,8 @@ func (t *term) newClaim() layout.Claim {
 	return layout.Claim{Format: layout.Format, ClaimedAt: t.node.Now().UnixMilli(), LeaderEpoch: t.node.Lineage().LeaderEpoch}
 }
 
-// takeOver implements Claim. It writes a claim above all existing claims, unless the cluster's own claim is already the newest, and
-// then commits the ownership.
+// takeOver implements Claim. Unless the cluster's own claim is already the newest, takeOver writes a claim above all existing claims. The
+// ownership is then committed to the Raft log. An ended cluster cannot take over.
 func (t *term) takeOver(ctx context.Context) error {
 	if err := t.lookForEnd(ctx); err != nil {
 		return err
@@ -112,7 +112,7 @@ func (t *term) takeOver(ctx context.Context) error {
 	if !isNewest {
 		own = layout.NextOwner(owners, own.ClusterID, lineage.Claim)
 	}
-	// A claim that a mirror wrote marks the store as a copy, so overwrite that claim even if it is the newest.
+	// A claim written by a mirror marks the store as a copy, so even the newest claim is overwritten in that case.
 	if !isNewest || isMirrored {
 		t.stopWriting()
 		if err := t.claimAs(ctx, own, lineage); err != nil {
@@ -122,7 +122,8 @@ func (t *term) takeOver(ctx context.Context) error {
 	return t.becomeOwner(ctx, own)
 }
 
-// becomeOwner commits that the cluster owns the prefix with the given claim. If archiving is disabled, it then abandons the archive.
+// becomeOwner commits that the cluster owns the prefix with the given claim. If archiving is disabled, the archive is then abandoned, so
+// that object deletion does not wait for archiving.
 func (t *term) becomeOwner(ctx context.Context, own layout.Owner) error {
 	if err := t.update(ctx, ops.UpdateArchive{State: store.ArchiveOwned, Claim: own.Number, Inherits: true}); err != nil {
 		return err
@@ -134,9 +135,11 @@ func (t *term) becomeOwner(ctx context.Context, own layout.Owner) error {
 	return t.abandon(ctx)
 }
 
-// claimAs writes the claim own, and ends all earlier owners. It first deletes the remains of an abandoned archive.
+// claimAs writes the claim own, and ends all earlier owners. If this cluster's archive was abandoned, the archive's remains and marker are
+// deleted first.
 func (t *term) claimAs(ctx context.Context, own layout.Owner, lineage store.Lineage) error {
-	// t.cleared is reset before the deletion so that the deletion runs again, and afterwards because a new archive begins.
+	// t.cleared makes clearAbandoned do nothing. The flag is reset before the call to force the deletion, and afterwards because a new
+	// archive begins.
 	if lineage.Archive == store.ArchiveAbandoned { // the remains may refer to deleted objects
 		t.cleared = false
 		if err := t.clearAbandoned(ctx); err != nil {
@@ -165,7 +168,8 @@ func (t *term) abandon(ctx context.Context) error {
 	return t.update(ctx, ops.UpdateArchive{State: store.ArchiveAbandoned})
 }
 
-// clearAbandoned ensures that an abandoned archive has its marker, and deletes the bases, the segments and any fork marker.
+// clearAbandoned writes the marker of an abandoned archive if necessary, and deletes the bases, the segments and any fork marker. After a
+// success, t.cleared makes later calls do nothing.
 func (t *term) clearAbandoned(ctx context.Context) error {
 	if t.cleared {
 		return nil
@@ -177,8 +181,8 @@ func (t *term) clearAbandoned(ctx context.Context) error {
 	if !c.Abandoned {
 		err = t.bucket.Put(ctx, t.at.Abandoned(), []byte("\n"))
 	}
-	// The marker is written first, so that no restore mistakes the remains for an archive. A full store is the exception: it has space
-	// for the marker only after the deletion.
+	// The marker is written first, so that no restore mistakes the remains for an archive. A full store is the exception, and has space for
+	// the marker only after the deletion.
 	if err == nil || objectstore.CauseOf(err) == objectstore.CauseFull {
 		err = cmp.Or(t.bucket.Delete(ctx, c.DropAll()...), err)
 	}

@@ -5,23 +5,23 @@ import (
 	"time"
 )
 
-// Listing the whole archive can take hundreds of requests, so the leader does that only once an hour. In between, a presence check
-// verifies that the objects of the newest recovery point still exist: the claim, the newest base, and the segments after that base. If
-// an object is missing, a full listing becomes due immediately, and determines the remedy.
+// Listing the whole archive can take hundreds of requests, so the leader makes a full listing only once an hour. In between, a presence
+// check verifies that the objects of the newest recovery point still exist: the claim, the newest base, and the later segments. If an
+// object is missing, a full listing becomes due immediately, and determines the remedy.
 
 // presenceInterval leaves one minute for the listing, so that a loss is detected within five minutes.
 const presenceInterval = 4 * time.Minute
 
-// presenceCheck is a presence check in progress. It runs in the background, so that segment uploads are not delayed.
+// presenceCheck is a presence check in progress. The check runs in the background, so that segment uploads are not delayed.
 type presenceCheck struct {
 	cancel  context.CancelFunc
 	done    chan struct{}
 	isWhole bool
 }
 
-// stepPresence collects the result of a finished presence check, or starts a check in the background if one is due. The check verifies
-// that the claim, the newest base and the segments after that base still exist. A missing object or a failed request makes a full listing
-// of the archive due. If that listing fails too, the status shows the error.
+// stepPresence collects the result of a finished presence check, or starts a due check in the background. The check verifies that the
+// claim, the newest base and the later segments still exist. A missing object or a failed request makes a full listing of the archive due.
+// If the listing fails too, the status shows the error.
 func (w *writer) stepPresence() {
 	if c := w.presence; c != nil {
 		if isClosed(c.done) {

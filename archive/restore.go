@@ -75,9 +75,9 @@ type restorer struct {
 	checkedFile  uint64 // the objects of all files up to this ID exist
 }
 
-// Stream implements datadir.Origin. It replays the archive, runs the caller's checks and confirmations, and claims the prefix. It then
-// applies what the previous owner has archived meanwhile, adds the holds of later backups, and passes the state to install. cluster is the
-// ID of the new cluster.
+// Stream implements datadir.Origin. Stream replays the archive, runs the caller's checks and confirmations, and claims the prefix. Stream
+// then applies what the previous owner has archived meanwhile, adds the holds of later backups, and passes the state to install. cluster is
+// the ID of the new cluster.
 func (r *restorer) Stream(cluster, workDir string, install func(io.Reader, *store.Lineage) error) error {
 	r.cluster = cluster
 	path := filepath.Join(workDir, datadir.StateFile)
@@ -149,8 +149,8 @@ func (r *restorer) confirm(replayed *replay.Replayer) error {
 	return r.BeforeClaim(Takeover{ClusterID: r.cluster, FormerNodes: nodes})
 }
 
-// formerNodes returns the Raft addresses in the newest configuration entry that was replayed. Without such an entry, it returns the
-// addresses in the base's manifest.
+// formerNodes returns the Raft addresses of the original cluster's nodes, from the newest replayed Raft configuration entry. Without such
+// an entry, the addresses come from the base's manifest.
 func (r *restorer) formerNodes(replayed *replay.Replayer) (addrs []string, _ error) {
 	members, _ := replayed.Machine.Members()
 	for _, s := range members.Servers {
@@ -184,7 +184,7 @@ func (r *restorer) claim(replayed store.Lineage) (store.Lineage, error) {
 		lineage.Archive, lineage.Other = store.ArchiveReadOnly, owners[len(owners)-1].ClusterID
 		return lineage, nil
 	}
-	// Fail if a new owner has appeared during the replay or the confirmation prompt, because the replayed state does not contain that
+	// Fail if a new owner has appeared during the replay or the confirmation prompt, because the replayed state does not contain the new
 	// owner's records.
 	if newest := owners[len(owners)-1]; !slices.Contains(r.known, newest) {
 		return lineage, errOvertaken(newest.ClusterID)
@@ -197,8 +197,8 @@ func (r *restorer) claim(replayed store.Lineage) (store.Lineage, error) {
 	return lineage, err
 }
 
-// catchUp lists the archive again after the claim, and advances the replayed state. Before noticing that it was ended, the previous
-// owner may have added segments, or raised the floor and deleted objects.
+// catchUp lists the archive again after the claim, and advances the replayed state. Before noticing the ended marker, the previous owner
+// may have added segments, or raised the floor and deleted objects.
 func (r *restorer) catchUp(replayed *replay.Replayer, path string) error {
 	c, err := r.bucket.Catalog(r.ctx, replayed.Point.ClusterID)
 	if err != nil {
@@ -207,7 +207,7 @@ func (r *restorer) catchUp(replayed *replay.Replayer, path string) error {
 	if c.Abandoned || len(c.CompleteBases()) == 0 { // the floors are gone too, so they cannot be checked
 		return fmt.Errorf("%w: it was abandoned or removed during the restore", layout.ErrNoArchive)
 	}
-	// Apply the new segments. If that fails, replay again from a base.
+	// Apply the new segments. After a failure, replay again from a base.
 	if replayed.Advance(r.ctx, c) == nil {
 		return nil
 	}
@@ -221,8 +221,8 @@ func (r *restorer) catchUp(replayed *replay.Replayer, path string) error {
 	return err
 }
 
-// Installed writes the new cluster's first base, so that the cluster can be restored even if it never starts. It fails if another cluster
-// has taken over the prefix during the restore.
+// Installed writes the new cluster's first base, so that the cluster can be restored even without ever starting. Installed fails if another
+// cluster has taken over the prefix during the restore.
 func (r *restorer) Installed(state *datadir.Sending) error {
 	if r.ReadOnly {
 		return nil
@@ -234,6 +234,7 @@ func (r *restorer) Installed(state *datadir.Sending) error {
 	}
 	by, err := EndedBy(r.ctx, r.Objects, r.cluster)
 	if by != "" {
+		// The other cluster's claim is in force now, so Restore must not advise running the restore again.
 		r.claimed = false
 		return errOvertaken(by)
 	}

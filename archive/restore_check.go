@@ -9,8 +9,8 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// checkObjects checks that the objects of the replayed state exist, and calls OnLoss or OnComplete. After a successful check, the next
-// call checks only the files that were added since.
+// checkObjects checks that the objects of the replayed state exist, and calls OnLoss if any are missing, or otherwise OnComplete. Without
+// OnLoss, nothing is checked. After a successful check, the next call checks only the files added since.
 func (r *restorer) checkObjects(replayed *replay.Replayer, workDir string) error {
 	if r.OnLoss == nil || r.checkedIndex == replayed.Point.Index {
 		return nil
@@ -18,7 +18,7 @@ func (r *restorer) checkObjects(replayed *replay.Replayer, workDir string) error
 	finder := lossFinder{objects: r.Objects, state: replayed.State, scratch: filepath.Join(workDir, "earlier.db")}
 	loss, err := finder.find(r.ctx, Point(replayed.Point), r.checkedFile)
 	switch {
-	case errors.Is(err, ErrOutOfWindow) && !r.claimed: // the owner is still running; the claim stops it, and the state then catches up
+	case errors.Is(err, ErrOutOfWindow) && !r.claimed: // the owner is still deleting; the check is repeated after the claim
 		return nil
 	case err != nil:
 		return fmt.Errorf("the objects of the state could not be looked up: %w", err)
@@ -36,7 +36,7 @@ func (r *restorer) checkObjects(replayed *replay.Replayer, workDir string) error
 	})
 }
 
-// showTables passes the Iceberg tables of the replayed state to OnTables, if that callback is set.
+// showTables passes the Iceberg tables of the replayed state to OnTables, if set.
 func (r *restorer) showTables(replayed *replay.Replayer) error {
 	if r.OnTables == nil {
 		return nil

@@ -13,9 +13,9 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// laterHolds returns the active backup holds that were created after the selected state. A backup is often taken just before a rollback,
-// and without its hold the backup's objects would be deleted. If the newest state cannot be read, laterHolds only warns, because an
-// unreadable end of the archive is one reason to restore an earlier state with --to.
+// laterHolds returns the active backup holds created after the selected state. A backup is often taken just before a rollback, and without
+// the hold the backup's objects would be deleted. If the newest state cannot be read, laterHolds only warns, because an unreadable end of
+// the archive is a reason to restore an earlier state with --to.
 func (r *restorer) laterHolds(replayed *replay.Replayer, workDir string) (later store.Holds, _ error) {
 	sources := r.laterSources()
 	if len(sources) == 0 {
@@ -94,7 +94,7 @@ func holdsOf(state *store.Store) (holds store.Holds, _ error) {
 	return holds, err
 }
 
-// addHolds appends backup holds to the holds that the state already has.
+// addHolds appends backup holds to the state's existing holds.
 func addHolds(state *store.Store, more store.Holds) error {
 	if len(more) == 0 {
 		return nil

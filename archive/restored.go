@@ -8,9 +8,10 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// findOwner looks up the prefix's owner, and decides the archive state of a cluster that was restored from a backup file, or recovered
-// from a node's Raft log. Only a cluster that was recovered from the newest owner's Raft log takes over automatically. A restore from a
-// backup may be a drill, which must not end the production cluster.
+// findOwner looks up the prefix's owner, and decides the archive state of a cluster restored from a backup file, or recovered from a node's
+// Raft log. Only a cluster recovered from the newest owner's Raft log takes over automatically, and a cluster recovered from any other log
+// becomes read-only. A restore from a backup may be a drill, which must not end the production cluster, so the restored cluster runs
+// without a claim.
 func (t *term) findOwner(ctx context.Context, origin store.RestoreOrigin) error {
 	owners, err := t.bucket.Owners(ctx)
 	if err != nil {
@@ -30,9 +31,9 @@ func (t *term) findOwner(ctx context.Context, origin store.RestoreOrigin) error 
 	return t.becomeReadOnly(ctx, owner)
 }
 
-// takeOverFromOrigin takes over the prefix from the cluster that this cluster was recovered from. If that cluster's archive has entries
-// that are missing from the recovered Raft log, this cluster becomes read-only instead: as the new owner it would delete the archive,
-// which may be the only copy of acknowledged records.
+// takeOverFromOrigin takes over the prefix from the origin, the cluster whose Raft log this cluster was recovered from. If the origin's
+// archive has entries that are missing from the recovered log, this cluster becomes read-only instead: a new owner would delete the
+// archive, which may be the only copy of acknowledged records.
 func (t *term) takeOverFromOrigin(ctx context.Context, owners []layout.Owner, origin store.RestoreOrigin) error {
 	// A recovery by release 0.3.0 recorded no index, so use the committed index.
 	if origin.Index == 0 { // the log has grown by a few entries since the recovery
@@ -56,14 +57,15 @@ func (t *term) takeOverFromOrigin(ctx context.Context, owners []layout.Owner, or
 	if err := t.claimAs(ctx, own, lineage); err != nil {
 		return err
 	}
-	// If the previous owner still runs, it may have added a segment before it was ended.
+	// A previous owner that still runs may have added a segment before being ended.
 	if yielded, err := t.yieldIfBehind(ctx, origin); yielded || err != nil {
 		return err
 	}
 	return t.becomeOwner(ctx, own)
 }
 
-// yieldIfBehind makes the cluster read-only if the archive has entries that are missing from the recovered log.
+// yieldIfBehind makes this cluster read-only, instead of taking over the prefix, if the origin's archive has entries that are missing from
+// the recovered log. The origin is the cluster whose Raft log this cluster was recovered from.
 func (t *term) yieldIfBehind(ctx context.Context, origin store.RestoreOrigin) (yielded bool, _ error) {
 	ahead, newest, err := Ahead(ctx, t.bucket.Objects, origin)
 	if err != nil || !ahead {

@@ -16,8 +16,8 @@ import (
 )
 
 // A listing does not prove that an object is intact: a disk can corrupt data, and release 0.3.0 could leave a file empty. So after each
-// listing the leader scrubs the archive: it reads back what a restore would read, which is the newest base and the segments after that
-// base. The scrub skips objects that the leader has already read at their current size.
+// listing the leader scrubs the archive, by reading back what a restore would read: the newest base and the later segments. The scrub skips
+// objects already read at their current size.
 
 // scrubber schedules the scrubs of the archive, and remembers their results.
 type scrubber struct {
@@ -27,7 +27,7 @@ type scrubber struct {
 	after    time.Time
 	pause    time.Duration
 	finished bool                   // a scrub has finished in this term, and no repair has failed since
-	intact   map[layout.Wanted]bool // the verified objects; a base is identified by its prefix
+	intact   map[layout.Wanted]bool // the verified objects; a base is identified by prefix
 	// baseFrom is the index that a new base must reach to supersede the corrupt objects, or 0 if there are none.
 	baseFrom uint64
 }
@@ -35,7 +35,7 @@ type scrubber struct {
 // isVerified reports whether everything that a restore would read is known to be intact.
 func (s *scrubber) isVerified() bool { return s.finished && s.baseFrom == 0 }
 
-// scrub is one background pass over the newest base and the segments after it.
+// scrub is a background pass over the newest base and the later segments.
 type scrub struct {
 	cancel context.CancelFunc
 	done   chan struct{}
@@ -49,7 +49,8 @@ type scrub struct {
 	err             error
 }
 
-// startScrub starts a background scrub of the newest base and the segments after it.
+// startScrub starts a background scrub of the newest base and the later segments. Objects verified by the previous scrub are not read
+// again.
 func (w *writer) startScrub() {
 	newest, ok := w.catalog.NewestBase(func(layout.Base) bool { return true })
 	if !ok { // a base is due anyway
@@ -70,7 +71,7 @@ func (w *writer) startScrub() {
 	}()
 }
 
-// readBase verifies the base, unless known shows that an earlier scrub has verified it. Corruption is recorded in s, and is not returned
+// readBase verifies the base, unless known lists the base as verified by an earlier scrub. Corruption is recorded in s, and is not returned
 // as an error. readBase also records whether the base's manifest is missing the members, which are the nodes' Raft addresses.
 func (s *scrub) readBase(ctx context.Context, b layout.Bucket, at layout.Location, known map[layout.Wanted]bool) error {
 	object := layout.Wanted{Key: at.Base(s.base), Size: s.base.Size}
@@ -101,8 +102,8 @@ func discardStream(stream io.Reader) error {
 	return err
 }
 
-// readSegments verifies the segments after the base, except those that known lists as verified by an earlier scrub. Missing and corrupt
-// segments are recorded in s, and are not errors.
+// readSegments verifies the segments after the base, except the segments that known lists as verified by an earlier scrub. Missing and
+// corrupt segments are recorded in s, and are not errors.
 func (s *scrub) readSegments(ctx context.Context, b layout.Bucket, at layout.Location, known map[layout.Wanted]bool) error {
 	var unread []layout.Segment
 	var objects []layout.Wanted
@@ -132,8 +133,8 @@ func (s *scrub) readSegments(ctx context.Context, b layout.Bucket, at layout.Loc
 	return nil
 }
 
-// stepScrub collects the result of a finished scrub and repairs what that scrub found. It then starts a new scrub if one is due. A failed
-// scrub or repair is retried after a pause that doubles, or without a pause if now is set.
+// stepScrub collects the result of a finished scrub and repairs what the scrub found, and then starts the next scrub when due. A failed
+// scrub or repair is retried after a doubling pause, or without a pause if now is set.
 func (w *writer) stepScrub(ctx context.Context, now bool) {
 	r := &w.scrubber
 	if s := r.running; s != nil && isClosed(s.done) {
@@ -154,11 +155,12 @@ func (w *writer) stepScrub(ctx context.Context, now bool) {
 	}
 }
 
-// maxScrubPause limits the pause after a failed scrub. It is short because object deletion waits for the first scrub of a term.
+// maxScrubPause limits the pause after a failed scrub. The limit is short because object deletion waits for the first scrub of a term.
 const maxScrubPause = 10 * time.Second
 
-// repair uploads corrupt segments again from the Raft log. If Raft has dropped the entries, or the base is corrupt, repair makes a new
-// base due. It also adds the nodes' addresses to the manifest of a base from a release that did not record them.
+// repair uploads corrupt segments again from the Raft log. If Raft has dropped the entries, or the base is corrupt, repair makes a new base
+// due. repair also adds the nodes' addresses to the manifest of a base from a release before 0.5.0. s is the finished scrub, whose results
+// for a base count only if the base is still the newest (same nonce).
 func (w *writer) repair(ctx context.Context, s *scrub) error {
 	newest, _ := w.catalog.NewestBase(func(layout.Base) bool { return true })
 	if s.baseCorruption != nil && newest.Nonce == s.base.Nonce {
@@ -187,7 +189,7 @@ func (w *writer) repair(ctx context.Context, s *scrub) error {
 	return nil
 }
 
-// addMembers rewrites a base's manifest with the nodes' addresses. A standby node that is about to restore the cluster contacts those
+// addMembers rewrites a base's manifest with the nodes' addresses. A standby node that is about to restore the cluster contacts the
 // addresses, to find nodes that are alive but have lost access to the bucket.
 func (w *writer) addMembers(ctx context.Context, b layout.Base) error {
 	return w.bucket.PutJSON(ctx, w.at.Manifest(b), layout.NewManifest(w.node.Status().Peers))
@@ -200,8 +202,8 @@ func (w *writer) requireBase(index uint64) {
 	w.updateRestorable()
 }
 
-// rewrite rebuilds a segment from the Raft log, and uploads it under the same key. The new segment has no digest (a checksum of the
-// state), because the state has advanced since the segment's last entry.
+// rewrite rebuilds a segment from the Raft log, and uploads the segment under the same key. The new segment has no digest (a checksum of
+// the state), because the state has advanced since the segment's last entry.
 func (w *writer) rewrite(ctx context.Context, s layout.Segment) error {
 	var again layout.PendingSegment
 	var entry raft.Log

@@ -28,13 +28,12 @@ type Point struct {
 	Digest    string `json:"digest"`
 	BaseIndex uint64 `json:"base_index"`
 	Segments  int    `json:"segments"` // the number of segments applied to the base
-	// BeyondGap is the newest archived index if that index cannot be restored because the upload of an earlier segment has not
-	// completed. Otherwise it is 0.
+	// BeyondGap is the newest archived index if an unfinished upload of an earlier segment prevents restoring that index, and otherwise 0.
 	BeyondGap uint64 `json:"beyond_gap,omitempty"`
 }
 
-// Replay writes the selected state to a new state file at path. It verifies the checksum of every object that it reads, and the state
-// digest that each segment records. It does not write to the store.
+// Replay writes the selected state to a new state file at path. Replay verifies the checksum of every object read, and the state digest
+// recorded in each segment. Replay does not write to the store.
 func Replay(ctx context.Context, from Source, path string) (Point, error) {
 	r, err := replay.Run(ctx, replay.Source(from), path)
 	if err != nil {
@@ -64,7 +63,7 @@ func Owners(ctx context.Context, objects objectstore.Store) (owners []Owner, _ e
 	return owners, err
 }
 
-// EndedBy returns the ID of the cluster that has ended the given cluster, or "" if the given cluster has not been ended.
+// EndedBy returns the ID of the cluster that ended the given cluster, or "" if the given cluster has not been ended.
 func EndedBy(ctx context.Context, objects objectstore.Store, clusterID string) (string, error) {
 	return layout.Bucket{Objects: objects}.EndedBy(ctx, clusterID)
 }

@@ -14,9 +14,9 @@ import (
 	"github.com/cpnode/cpnode/worker"
 )
 
-// Status describes the archive as the leader sees it. On other nodes, Status is zero.
+// Status describes the archive from the leader's point of view. On other nodes, Status is zero.
 type Status struct {
-	// Index is the newest log entry that can be restored.
+	// Index is the newest restorable log entry.
 	Index uint64
 	// Lag is the age of the oldest change that cannot be restored yet.
 	Lag time.Duration
@@ -28,7 +28,7 @@ type Status struct {
 	StoreFull bool
 }
 
-// Status returns the current status.
+// Status returns the newest restorable index, the archive's lag, and the problem of the last step.
 func (a *Archiver) Status() Status {
 	applied := a.node.Status().AppliedIndex
 	h := &a.health
@@ -38,7 +38,8 @@ func (a *Archiver) Status() Status {
 	switch {
 	case !h.behindSince.IsZero():
 		s.Lag = time.Since(h.behindSince)
-	// The archiver has not read the newest entries yet, for example because an upload is slow.
+	// The archiver has not read the Raft log for slowStep, for example because an upload is slow, and the node has applied newer entries
+	// since.
 	case !h.readAt.IsZero() && applied > h.readIndex && time.Since(h.readAt) > slowStep:
 		s.Lag = time.Since(h.readAt)
 	}
@@ -48,11 +49,11 @@ func (a *Archiver) Status() Status {
 // slowStep is the time after which entries that the archiver has not yet read count as lag.
 const slowStep = time.Second
 
-// health holds the values that Status reports. It has its own lock, so that Status does not wait for a running step.
+// health holds the values that Status reports. The lock is separate, so that Status does not wait for a running step.
 type health struct {
 	mu          sync.Mutex
 	index       uint64
-	behindSince time.Time // when the archive fell behind; zero while it is up to date
+	behindSince time.Time // when the archive fell behind; zero while up to date
 	problem     string
 	cause       objectstore.Cause // the cause of problem
 	forked      bool
@@ -89,8 +90,8 @@ func (h *health) read(index uint64, at time.Time) {
 func (h *health) catchUp()              { h.change(func() { h.behindSince = time.Time{} }) }
 func (h *health) archived(index uint64) { h.change(func() { h.index = index }) }
 
-// forgetProblem clears the reported problem, except for a fork. It is called after a claim, which resolves problems of ownership. The
-// next step reports any problem that remains.
+// forgetProblem clears the reported problem, except for a fork. forgetProblem is called after a claim, which resolves problems of
+// ownership. The next step reports any remaining problem.
 func (h *health) forgetProblem() {
 	h.change(func() {
 		if !h.forked {
@@ -130,6 +131,7 @@ func (t *term) report(err error) {
 			h.loggedAt = time.Now()
 			t.logger.Warn("the archive is not being written", "error", err)
 		}
+	// An earlier problem is cleared only once the archive has caught up.
 	case h.problem != "" && h.behindSince.IsZero():
 		h.problem, h.forked = "", false
 		t.logger.Info("the archive is up to date again")

@@ -15,7 +15,7 @@ import (
 // tailSegments limits how many segments lastEntry tries.
 const tailSegments = 4
 
-// lastEntry returns the last entry of the newest segment that can be decoded, or nil if there is none.
+// lastEntry returns the last entry of the newest decodable segment, or nil if the newest tailSegments segments are all missing or corrupt.
 func lastEntry(ctx context.Context, b layout.Bucket, c *layout.Catalog) (*raft.Log, error) {
 	newestFirst := slices.SortedFunc(slices.Values(c.Segments), func(x, y layout.Segment) int { return cmp.Compare(y.Last, x.Last) })
 	for _, s := range newestFirst[:min(len(newestFirst), tailSegments)] {
@@ -34,10 +34,10 @@ func lastEntry(ctx context.Context, b layout.Bucket, c *layout.Catalog) (*raft.L
 	return nil, nil
 }
 
-// Ahead reports whether a cluster's archive has committed entries that are missing from a Raft log that was recovered from one of the
-// cluster's nodes. log gives the cluster ID, and the Raft term and index of that log's last entry. It also returns the archive's newest
-// index. As in a Raft election, Raft terms take precedence over indexes, because a deposed leader's log can be longer than the committed
-// log. If log has no term, only the indexes are compared.
+// Ahead reports whether a cluster's archive has committed entries that are missing from a Raft log recovered from a node of the cluster.
+// log gives the cluster ID, and the Raft term and index of the recovered log's last entry. Ahead also returns the archive's newest index.
+// As in a Raft election, Raft terms take precedence over indexes, because a deposed leader's log can be longer than the committed log. If
+// log has no term, only the indexes are compared.
 func Ahead(ctx context.Context, objects objectstore.Store, log store.RestoreOrigin) (ahead bool, newest uint64, _ error) {
 	b := layout.Bucket{Objects: objects}
 	c, err := b.Catalog(ctx, log.ClusterID)

@@ -22,13 +22,14 @@ const (
 	concurrentUploadsLevel = 9
 )
 
-// encodedSegment is a segment together with the content of its object.
+// encodedSegment is a segment together with the content of the segment's object.
 type encodedSegment struct {
 	layout.Segment
 	content []byte
 }
 
-// upload collects newly committed entries into segments, and uploads the segments that are due. If now is set, any change is due.
+// upload collects newly committed entries into segments, and uploads the due segments. The pending segment is due when full, or at the
+// deadline w.putBy if an entry changes what a restore brings back. If now is set, the deadline is ignored.
 func (w *writer) upload(ctx context.Context, now bool) error {
 	readErr := w.collect(ctx)
 	// While more entries are committed than fit into one segment, queue full segments for parallel upload.
@@ -46,7 +47,8 @@ func (w *writer) mayQueue() bool {
 	return len(w.queued)+1 < concurrentUploads && w.node.FeatureLevel() >= concurrentUploadsLevel
 }
 
-// collect appends committed entries from the Raft log to the pending segment, until the segment is full or the log ends.
+// collect appends committed entries from the Raft log to the pending segment, until the segment is full or the log ends. w.next is the next
+// index to read, and w.backlog records whether committed entries remain. Entries that Raft has already dropped are skipped.
 func (w *writer) collect(ctx context.Context) error {
 	readAt := time.Now()
 	committed, err := w.node.Committed(ctx)
@@ -64,7 +66,7 @@ func (w *writer) collect(ctx context.Context) error {
 			break
 		}
 	}
-	// The state's checksum (digest) is known only at the applied index, so only a segment that reaches that index records it.
+	// The state's checksum (digest) is known only at the applied index, so only a segment ending at the applied index records a digest.
 	if w.pending.Last == committed.AppliedIndex {
 		w.pending.DigestIndex = committed.AppliedIndex
 		w.pending.Digest = committed.Digest
@@ -81,8 +83,8 @@ func (w *writer) collect(ctx context.Context) error {
 	return err
 }
 
-// skipTo continues archiving after the given index, because Raft has dropped entries that were not archived. It first uploads the entries
-// that are already collected. The skipped entries leave a gap in the archive, and later entries can be restored only once the next base is
+// skipTo continues archiving after the given index, because Raft has dropped entries that were not archived. The entries already collected
+// are uploaded first. The skipped entries leave a gap in the archive, and later entries can be restored only once the next base is
 // uploaded.
 func (w *writer) skipTo(ctx context.Context, index uint64) error {
 	if err := w.putCollected(ctx, w.pending.First > 0); err != nil {
@@ -95,8 +97,8 @@ func (w *writer) skipTo(ctx context.Context, index uint64) error {
 	return nil
 }
 
-// putCollected uploads the queued segments in parallel, together with the pending segment if that is due. Segments whose upload fails
-// are kept for the next attempt.
+// putCollected uploads the queued segments in parallel, together with the pending segment if pendingIsDue is set. Segments whose upload
+// fails are kept for the next attempt.
 func (w *writer) putCollected(ctx context.Context, pendingIsDue bool) error {
 	segments := slices.Clone(w.queued)
 	if pendingIsDue {
@@ -109,7 +111,8 @@ func (w *writer) putCollected(ctx context.Context, pendingIsDue bool) error {
 	var uploads sync.WaitGroup
 	for i := range segments {
 		s := &segments[i]
-		// This segment may reach the store before the earlier segments do, so its key records up to which index the archive has no gap.
+		// This segment may reach the store before the earlier segments do, so Stored, which is part of the key, records up to which index
+		// the archive has no gap.
 		if i > 0 {
 			s.Stored = w.uploaded()
 		}

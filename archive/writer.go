@@ -63,8 +63,8 @@ type baseUpload struct {
 	err    error
 }
 
-// newWriter lists and checks the archive, and returns a writer that continues after the archive's last entry. If the archive is empty,
-// the writer starts after the committed index.
+// newWriter lists and checks the archive, and returns a writer that continues after the archive's last entry (the tail). If the archive is
+// empty, the writer starts after the committed index.
 func newWriter(ctx context.Context, t *term, owner layout.Owner) (*writer, error) {
 	w := &writer{term: t, owner: owner}
 	if err := w.list(ctx); err != nil {
@@ -82,20 +82,20 @@ func newWriter(ctx context.Context, t *term, owner layout.Owner) (*writer, error
 	}
 	tail := w.catalog.SettledTail()
 	w.next = cmp.Or(tail, committed.AppliedIndex) + 1
-	// If the archive ends with a base, there may be a gap between the last segment and that base. The entries in the gap also belong to
-	// the window, so archive them if Raft still has them.
+	// If the archive ends with a base, there may be a gap between the last segment and the base. The entries in the gap also belong to the
+	// window, so start at the gap if Raft still has the entries.
 	if ranges := w.catalog.Ranges(); len(ranges) > 1 && ranges[len(ranges)-1].First == tail {
 		if missing := ranges[len(ranges)-2].Last + 1; t.node.Entry(missing, new(raft.Log)) == nil {
 			w.next = missing
 		}
 	}
 	w.updateRestorable()
-	return w, w.upload(ctx, true) // entries that the previous leader did not upload may be overdue
+	return w, w.upload(ctx, true) // entries left by the previous leader may be overdue
 }
 
-// list reloads the catalog from the bucket, checks any unexpected additions, and makes a scrub due. It fails if the store does not
-// contain the cluster's claim. The leader must not write to such a store, because the floor would rise on the basis of an archive that
-// no restore can find.
+// list reloads the catalog from the bucket, checks any unexpected segments and bases for a fork, and makes a scrub due. list fails if the
+// store does not contain the cluster's claim. The leader must not write to such a store, because the floor would rise on the basis of an
+// archive that no restore can find.
 func (w *writer) list(ctx context.Context) error {
 	owners, err := w.bucket.Owners(ctx)
 	if err != nil {
@@ -125,8 +125,9 @@ func (w *writer) explainMissingClaim(owners []layout.Owner) error {
 		"check its object.store.* settings, or run cpnode archive claim if the object was deleted", w.owner.Key())
 }
 
-// step lists the archive if that is due, advances the background work, uploads segments, and starts a base if one is due. If now is set,
-// the upload and the scrub do not wait for their intervals.
+// step lists the archive when due, advances the background work (presence check, base upload and scrub), uploads segments, and starts a
+// base when due. step also records whether the archive has caught up with the Raft log. If now is set, the upload and the scrub do not wait
+// for their intervals.
 func (w *writer) step(ctx context.Context, now bool) error {
 	w.stepPresence()
 	var listErr error
@@ -140,6 +141,7 @@ func (w *writer) step(ctx context.Context, now bool) error {
 	w.finishBase()
 	w.stepScrub(ctx, now)
 	err := w.upload(ctx, now)
+	// baseDueAt is when the newest base exceeds Config.MaxBaseAge, and baseAfter is the end of the pause after a failed base upload.
 	aged := w.baseDueAt > 0 && w.node.Now().UnixMilli() >= w.baseDueAt
 	if (w.baseDue || aged) && w.base == nil && err == nil && time.Now().After(w.baseAfter) {
 		w.startBase()
@@ -167,7 +169,7 @@ func (w *writer) uploaded() uint64 {
 // hasChanges reports whether any entries that justify a PUT are waiting for upload.
 func (w *writer) hasChanges() bool { return len(w.queued) > 0 || w.pending.Changes }
 
-// canRestore reports whether all changes up to an index can be restored. The archive need not reach that index if the entries in between
+// canRestore reports whether all changes up to an index can be restored. The archive need not reach the index if the entries in between
 // have been read and change nothing that a restore brings back.
 func (w *writer) canRestore(index uint64) bool {
 	return w.scrubber.isVerified() && w.end > 0 && (w.end >= index || w.end >= w.uploaded() && w.next > index && !w.hasChanges())
@@ -181,12 +183,12 @@ func (w *writer) updateRestorable() {
 	for _, s := range since {
 		size += min(s.Size, maxSegmentWeight)
 	}
-	// Only a new base helps if nothing is restorable, if uploaded entries follow a gap, or if the scrub has found corruption that it
-	// cannot repair.
+	// Only a new base helps if nothing is restorable, if uploaded entries follow a gap, or if the scrub has found irreparable corruption.
 	hole := w.end == 0 || w.end < w.uploaded() || w.scrubber.baseFrom > 0
+	// A base is also due once the segments after the newest base are too large or too many.
 	w.baseDue = hole || size > max(newest.Size, w.config.BaseBytes) || len(since) >= w.config.BaseSegments
 	// MaxBaseAge exists so that old bases with inline records (records stored in the state) can be deleted. Inline records leave the state
-	// only through a later change, so a base that no segment follows does not need replacing. An idle cluster therefore stops uploading
+	// only through a later change, so a base without later segments does not need replacing. An idle cluster therefore stops uploading
 	// bases.
 	w.baseDueAt = 0
 	if w.config.MaxBaseAge > 0 && len(since) > 0 {
@@ -218,12 +220,13 @@ func (w *writer) startBase() {
 	}()
 }
 
-// finishBase collects the result of a finished base upload. After a failure, it delays the next attempt.
+// finishBase collects the result of a finished base upload. After a failure, the next attempt is delayed.
 func (w *writer) finishBase() {
 	u := w.base
 	if u == nil || !isClosed(u.done) {
 		return
 	}
+	// The nonce is empty only if the backup failed, before any part was uploaded.
 	if w.base, w.baseErr = nil, u.err; u.base.Nonce != "" {
 		w.catalog.AddBase(u.base) // also after a failure, so that the parts are deleted with other old bases
 	}
@@ -243,19 +246,21 @@ func (w *writer) finishBase() {
 	w.updateRestorable()
 }
 
-// awaited returns a channel that is closed when the background work that RunOnce must wait for has finished: the first scrub, or a base
-// without which the newest entries cannot be restored. It returns nil if there is no such work.
+// awaited returns the done channel of the background work that RunOnce must wait for: the first scrub, or a base without which the newest
+// entries cannot be restored. The result is nil if there is no such work.
 func (w *writer) awaited() <-chan struct{} {
 	switch s := &w.scrubber; {
 	case s.running != nil && !s.finished:
 		return s.running.done
+	// The base is needed if the newest restorable index (w.end) is 0 or is below the uploaded entries, or if the base supersedes corrupt
+	// objects (baseFrom).
 	case w.base != nil && (w.end < max(w.uploaded(), 1) || s.baseFrom > 0):
 		return w.base.done
 	}
 	return nil
 }
 
-// cancel stops the background work, and waits until it has stopped.
+// cancel stops any scrub, presence check and base upload in the background, and waits for each to end.
 func (w *writer) cancel() {
 	if s := w.scrubber.running; s != nil {
 		s.cancel()

@@ -15,12 +15,12 @@ import (
 )
 
 const (
-	// partBytes is the size of each part of a base. The upload keeps one part in memory at a time.
+	// partBytes is the size of each part of a base. The upload keeps a single part in memory.
 	partBytes = 8 << 20
 )
 
-// Manifest is the content of the object that marks a base as complete. It has no checksum of the base, because the backup stream has
-// its own.
+// Manifest is the content of the object that marks a base as complete. The manifest has no checksum of the base, because the backup stream
+// contains a checksum.
 type Manifest struct {
 	Format int `json:"format"`
 	// Members are the Raft addresses of the cluster's nodes. Releases before 0.5.0 did not write this field.
@@ -33,7 +33,7 @@ type Manifest struct {
 // maxMemberBytes limits the total size of the addresses, so that a manifest stays below MaxNoteBytes even if JSON escapes every byte.
 const maxMemberBytes = 600
 
-// NewManifest returns a manifest with as many of the members as fit.
+// NewManifest returns a base's manifest with the Raft addresses of as many members as fit into maxMemberBytes.
 func NewManifest(members []raftnode.Peer) Manifest {
 	m := Manifest{Format: Format}
 	size := 0
@@ -52,8 +52,9 @@ func NewNonce() string {
 	return hex.EncodeToString(nonce[:])
 }
 
-// WriteBase compresses a backup stream of the state, and uploads it as the parts of a base, followed by the manifest. The base takes its
-// index, time and nonce from the parameter named to. After an error, the result describes the parts that were uploaded.
+// WriteBase compresses a backup stream of the state, and uploads the stream as the parts of a base, followed by the manifest m, which marks
+// the base as complete. The parameter named to supplies the base's index, time and nonce. After an error, the result describes the uploaded
+// parts.
 func (b Bucket) WriteBase(ctx context.Context, at Location, to Base, state io.WriterTo, m Manifest) (Base, error) {
 	w := &partWriter{ctx: ctx, bucket: b, at: at, base: to}
 	compressed, err := zstd.NewWriter(w, encoderOptions...)
@@ -101,7 +102,7 @@ func (w *partWriter) Write(p []byte) (int, error) {
 	return len(p), w.ctx.Err()
 }
 
-// flush uploads the buffered bytes, if any, as the next part, and records the part in w.base.
+// flush uploads the buffered bytes, if any, as the next part, and adds the part's number and size to w.base.
 func (w *partWriter) flush() error {
 	if len(w.part) == 0 {
 		return nil
@@ -116,7 +117,7 @@ func (w *partWriter) flush() error {
 	return nil
 }
 
-// ExtractBase writes the state file of a complete base to path, and verifies it.
+// ExtractBase writes the state file of a complete base to path, and verifies the file.
 func (b Bucket) ExtractBase(ctx context.Context, at Location, from Base, path string) error {
 	return b.readBase(ctx, at, from, func(stream io.Reader) error {
 		info, err := store.Extract(stream, path)
@@ -143,7 +144,8 @@ func (b Bucket) ReadManifest(ctx context.Context, at Location, of Base) (m Manif
 	return m, checkFormat(at.Manifest(of), m.Format)
 }
 
-// ReadParts passes the backup stream of a complete base to consume, without reading the manifest.
+// ReadParts downloads and decompresses the parts of a complete base, and passes the resulting backup stream to consume. The manifest is not
+// read. A corrupt stream yields ErrDamaged.
 func (b Bucket) ReadParts(ctx context.Context, at Location, from Base, consume func(io.Reader) error) error {
 	objects := make([]Wanted, from.Parts)
 	for n := range objects {
@@ -184,7 +186,7 @@ func (r *partReader) Read(p []byte) (int, error) {
 	return n, r.err
 }
 
-// decompressed wraps a zstd reader, and reports its errors as store.ErrStream, which indicates a corrupt stream.
+// decompressed wraps a zstd reader, and reports the reader's errors as store.ErrStream, which indicates a corrupt stream.
 type decompressed struct{ io.Reader }
 
 func (d decompressed) Read(p []byte) (int, error) {

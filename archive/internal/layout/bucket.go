@@ -17,9 +17,9 @@ import (
 )
 
 const (
-	// RequestTimeout is the timeout of a request, plus one second for every timeoutBytes of its body. That minimum rate is deliberately
-	// low: a segment that times out is uploaded again with more entries, so the archive would never catch up on a slower link. The
-	// store clients abort a request that makes no progress much sooner.
+	// RequestTimeout is the timeout of a request, plus one second for every timeoutBytes of the body. The minimum rate is deliberately low:
+	// a segment that times out is uploaded again with more entries, so the archive would never catch up on a slower link. The store clients
+	// abort a request that makes no progress much sooner.
 	RequestTimeout = 10 * time.Second
 	timeoutBytes   = 16 << 10
 	// ListTimeout is the timeout of a whole listing, which may have hundreds of pages.
@@ -58,7 +58,7 @@ func (b Bucket) Get(ctx context.Context, key string, limit int64) ([]byte, error
 }
 
 // diagnose decides, with walk.Diagnose, whether a download failed with err because of the object itself, rather than an outage of the
-// store. If so, it returns ErrDamaged or ErrInaccessible. Otherwise it returns nil.
+// store. If so, the result is ErrDamaged or ErrInaccessible, and otherwise nil.
 func (b Bucket) diagnose(ctx context.Context, key string, err error) error {
 	problem := walk.Diagnose(ctx, b.Objects, key, err)
 	switch {
@@ -79,7 +79,7 @@ func (b Bucket) get(ctx context.Context, key string, limit int64) ([]byte, error
 	return content.Bytes(), nil
 }
 
-// getInto downloads an object into w, and returns the object's size. It returns ErrDamaged if the object is larger than limit, or fails
+// getInto downloads an object into w, and returns the object's size. The error is ErrDamaged if the object is larger than limit, or fails
 // the store's checksum. In the second case, size is the number of bytes received.
 func (b Bucket) getInto(ctx context.Context, key string, limit int64, w io.Writer) (size int64, _ error) {
 	ctx, cancel := withTimeout(ctx, limit)
@@ -166,7 +166,7 @@ func (b Bucket) Delete(ctx context.Context, keys ...string) error {
 	return err
 }
 
-// DeleteUnretained is like Delete, but skips objects that the store's retention policy still protects. It returns the number of deleted
+// DeleteUnretained is like Delete, but skips objects that the store's retention policy still protects. The result is the number of deleted
 // objects.
 func (b Bucket) DeleteUnretained(ctx context.Context, keys ...string) (int64, error) {
 	return b.deleteExcept(ctx, keys, walk.IsRetained)

@@ -103,8 +103,8 @@ func (c *Catalog) Floor() uint64 {
 	return slices.Max(c.Floors)
 }
 
-// Oldest returns the floor, and the first indexes of the oldest complete base and the oldest segment. The result changes whenever the
-// owner raises the floor or deletes below the floor, so callers compare it to detect that.
+// Oldest returns the floor, and the first indexes of the oldest complete base and the oldest segment. Callers compare two results to detect
+// whether the owner has meanwhile raised the floor or deleted below the floor.
 func (c *Catalog) Oldest() (indexes [3]uint64) {
 	indexes[0] = c.Floor()
 	if bases := c.CompleteBases(); len(bases) > 0 {
@@ -116,7 +116,7 @@ func (c *Catalog) Oldest() (indexes [3]uint64) {
 	return indexes
 }
 
-// CompleteBases returns the bases that can be restored, the oldest first.
+// CompleteBases returns the restorable bases, the oldest first.
 func (c *Catalog) CompleteBases() []Base {
 	return slices.DeleteFunc(slices.Clone(c.Bases), func(b Base) bool { return !b.complete() })
 }
@@ -131,7 +131,7 @@ func (c *Catalog) NewestBase(wanted func(Base) bool) (_ Base, ok bool) {
 	return Base{}, false
 }
 
-// Tail returns the highest index in the archive, whether or not that index can be restored.
+// Tail returns the highest index in the archive, restorable or not.
 func (c *Catalog) Tail() (index uint64) {
 	for _, s := range c.Segments {
 		index = max(index, s.Last)
@@ -140,14 +140,15 @@ func (c *Catalog) Tail() (index uint64) {
 	return max(index, newest.Index)
 }
 
-// SettledTail returns the highest index in the archive, like Tail, but ignores segments that were uploaded in parallel with an earlier
-// segment whose upload never completed. A gap before the returned index is a lost segment, whereas a gap after that index is simply the
-// end of the archive.
+// SettledTail returns the highest index in the archive, like Tail, but ignores segments uploaded in parallel with an earlier segment whose
+// upload never completed. A gap before the returned index is a lost segment, whereas a gap after the returned index is simply the end of
+// the archive.
 func (c *Catalog) SettledTail() uint64 {
 	newest, _ := c.NewestBase(func(Base) bool { return true })
 	index := newest.Index
 	for _, s := range c.Segments {
-		// A segment that was uploaded in parallel proves only that the entries up to Stored were uploaded.
+		// Stored is set only for a segment uploaded in parallel. Such a segment proves only that the entries up to the index Stored were
+		// uploaded.
 		index = max(index, cmp.Or(s.Stored, s.Last))
 	}
 	if chain := c.Chain(index); len(chain) > 0 {
@@ -156,10 +157,10 @@ func (c *Catalog) SettledTail() uint64 {
 	return index
 }
 
-// Chain returns the segments that contain the entries after an index, up to the first gap. The segments may overlap.
+// Chain returns the segments containing the entries after an index, up to the first gap. The segments may overlap.
 func (c *Catalog) Chain(after uint64) (chain []Segment) {
 	for i := 0; ; {
-		// Among the segments that begin at or before the next entry, choose the segment that reaches furthest.
+		// Among the segments beginning at or before the next entry, choose the segment that reaches furthest.
 		best := Segment{Last: after}
 		for ; i < len(c.Segments) && c.Segments[i].First <= after+1; i++ {
 			if c.Segments[i].Last > best.Last {
@@ -188,8 +189,8 @@ func (r Range) String() string {
 
 func formatTime(ms int64) string { return time.UnixMilli(ms).UTC().Format("2006-01-02T15:04:05.000Z") }
 
-// Ranges returns the restorable ranges, oldest first. There is more than one range if entries are missing between two bases. Entries below
-// the floor are omitted.
+// Ranges returns the restorable ranges, oldest first. A range is a complete base plus the following chain of segments. There are several
+// ranges if entries are missing between two bases. Entries below the floor are omitted.
 func (c *Catalog) Ranges() (ranges []Range) {
 	floor := c.Floor()
 	for _, b := range c.CompleteBases() {
@@ -234,7 +235,7 @@ func DescribeRanges(ranges []Range) string {
 	return "--to can restore " + strings.Join(texts, ", or ")
 }
 
-// DropBelow removes from the catalog the bases, segments and floors that no state at or after floor needs. It returns their keys, for
+// DropBelow removes from the catalog the bases, segments and floors that no state at or after floor needs. The result is their keys, for
 // the caller to delete.
 func (c *Catalog) DropBelow(floor uint64) (keys []string) {
 	needed, _ := c.NewestBase(func(b Base) bool { return b.Index <= floor })
@@ -247,8 +248,8 @@ func (c *Catalog) DropAll() (keys []string) {
 	return c.drop(func(Base) bool { return true }, all, all)
 }
 
-// drop removes the obsolete bases, the segments up to lastEntry and the floors below floor, and returns their keys. The keys of floors
-// come last, because a floor must exist as long as any base or segment below it does.
+// drop removes the obsolete bases, the segments up to lastEntry and the floors below floor, and returns their keys. The keys of floors come
+// last, because a floor must exist as long as any base or segment below the floor does.
 func (c *Catalog) drop(obsolete func(Base) bool, lastEntry, floor uint64) (keys []string) {
 	c.Bases = slices.DeleteFunc(c.Bases, func(b Base) bool {
 		if !obsolete(b) {

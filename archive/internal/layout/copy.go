@@ -39,17 +39,17 @@ func (b Bucket) IsMirrored(ctx context.Context, o Owner) (bool, error) {
 	return false, nil
 }
 
-// IsCopiedBack reports whether the mirrored claim c is stored in the cluster's own bucket, because an operator copied the mirror's
-// objects back there. location is the location of b. If the locations are ambiguous, b counts as the mirror's copy, on which no cluster
-// may run.
+// IsCopiedBack reports whether the mirrored claim c is stored in the cluster's own bucket, because an operator copied the mirror's objects
+// back there. location is the address of b. In the claim, Source is the address of the cluster's own bucket, and Place is the address of
+// the mirror's copy. If the addresses are ambiguous, b counts as the mirror's copy, on which no cluster may run.
 func (b Bucket) IsCopiedBack(ctx context.Context, c Claim, location string) (bool, error) {
-	// Release 0.6.0 wrote no locations into the claim, so use the source in the mirror's note.
+	// Release 0.6.0 wrote no addresses into the claim, so use the source in the mirror's note.
 	if c.Source == "" {
 		note, err := b.ReadNote(ctx)
 		return location != "" && note.Source == location, err
 	}
-	// The mirror may reach the source through a different endpoint than the nodes use. So the endpoint, which follows the "?" in a
-	// location, is ignored unless nothing else distinguishes the source from the copy.
+	// The mirror may reach the source through a different endpoint than the nodes use. So the endpoint, which follows the "?" in an
+	// address, is ignored unless nothing else distinguishes the source from the copy.
 	withoutEndpoint := func(location string) string { return strings.SplitN(location, "?", 2)[0] }
 	differsOnlyByEndpoint := withoutEndpoint(c.Source) == withoutEndpoint(c.Place)
 	if differsOnlyByEndpoint {
@@ -80,7 +80,7 @@ func (b Bucket) ReadNote(ctx context.Context) (newest Note, _ error) {
 	keys := []string{noteKey}
 	bounded, cancel := withTimeout(ctx, 0)
 	defer cancel()
-	// PutNote writes under DatedNotesPrefix if it cannot overwrite noteKey. The first key there is the newest.
+	// PutNote writes under DatedNotesPrefix if noteKey cannot be overwritten. The first key there is the newest.
 	err := b.Objects.List(bounded, DatedNotesPrefix, "", func(o objectstore.Object) bool {
 		keys = append(keys, o.Key)
 		return false

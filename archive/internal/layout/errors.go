@@ -17,10 +17,10 @@ var (
 
 	// ErrDamaged means that an object is corrupt. In a message, this error follows the object's key.
 	ErrDamaged = errors.New("is damaged")
-	// ErrInaccessible means that an object may be intact, but the store does not serve it although comparable objects can be read. In a
+	// ErrInaccessible means that an object may be intact, but is not served by the store although comparable objects can be read. In a
 	// message, this error follows the object's key.
 	ErrInaccessible = errors.New("is inaccessible")
-	// ErrFailsOwnChecksum means that an object has the right size, but fails a checksum within its content.
+	// ErrFailsOwnChecksum means that an object has the right size, but fails a checksum within the content.
 	ErrFailsOwnChecksum = errors.New("it fails its own checksum")
 )
 
@@ -29,7 +29,7 @@ func IsLost(err error) bool {
 	return errors.Is(err, ErrDamaged) || errors.Is(err, objectstore.ErrNotFound)
 }
 
-// checkFormat rejects an object that a newer release has written.
+// checkFormat rejects an object written by a newer release.
 func checkFormat(key string, version int) error {
 	if version > Format {
 		return fmt.Errorf("%s has format %d, but this release reads format %d: use a newer release", key, version, Format)

@@ -42,13 +42,13 @@ type Location string
 // Prefix returns the common prefix of all keys of the archive.
 func (l Location) Prefix() string { return ops.ArchivePrefix + string(l) + "/" }
 
-// Ended returns the key of the marker that another cluster writes when it takes over.
+// Ended returns the key of the marker that another cluster writes when taking over.
 func (l Location) Ended() string { return l.Prefix() + "ended" }
 
-// Abandoned returns the key of the marker for an archive that the operator has abandoned.
+// Abandoned returns the key of the marker for an archive abandoned by the operator.
 func (l Location) Abandoned() string { return l.Prefix() + "abandoned" }
 
-// Forked returns the key of the marker for a history that has forked.
+// Forked returns the key of the marker for a forked history.
 func (l Location) Forked() string { return l.Prefix() + "forked" }
 
 // Floor is the key of a floor.
@@ -78,7 +78,7 @@ func (l Location) SegmentObject(s Segment) Wanted {
 	return Wanted{l.Segment(s), min(s.Size, maxSegmentBytes)}
 }
 
-// number parses digits that one of the patterns above has matched, so the value cannot overflow. An empty string yields 0.
+// number parses digits matched by a pattern above, so the value cannot overflow. An empty string yields 0.
 func number(digits string) uint64 {
 	n, _ := strconv.ParseUint(digits, 10, 64)
 	return n

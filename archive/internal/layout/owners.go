@@ -33,8 +33,8 @@ type ending struct {
 	By string `json:"by"`
 }
 
-// EndedBy returns the ID of the cluster that has ended the given cluster, or "" if there is no ended marker. It returns "(unknown)" if the
-// marker contains no valid cluster ID.
+// EndedBy returns the ID of the cluster that has ended the given cluster, or "" if there is no ended marker. The result is "(unknown)" if
+// the marker contains no valid cluster ID.
 func (b Bucket) EndedBy(ctx context.Context, clusterID string) (string, error) {
 	var e ending
 	err := b.getJSON(ctx, Location(clusterID).Ended(), &e) // no diagnosis: the marker is polled and normally absent
@@ -43,7 +43,7 @@ func (b Bucket) EndedBy(ctx context.Context, clusterID string) (string, error) {
 		return "", nil
 	case err != nil && !errors.Is(err, ErrDamaged):
 		return "", err
-	case !clusterIDText.MatchString(e.By): // the marker counts even if its content is invalid
+	case !clusterIDText.MatchString(e.By): // the marker counts even with invalid content
 		return "(unknown)", nil
 	}
 	return e.By, nil
@@ -73,8 +73,8 @@ func OthersThan(owners []Owner, cluster string) []Owner {
 	return slices.DeleteFunc(slices.Clone(owners), func(o Owner) bool { return o.ClusterID == cluster })
 }
 
-// ClaimFirst claims a prefix that has no other owner, or returns ErrOwned. If two clusters try concurrently, at least one of them sees
-// the other's claim in the second listing, and withdraws.
+// ClaimFirst claims a prefix that has no other owner, or returns ErrOwned. If two clusters try concurrently, at least one cluster sees the
+// other's claim in the second listing, and withdraws.
 func (b Bucket) ClaimFirst(ctx context.Context, cluster string, c Claim) (Owner, error) {
 	own := Owner{1, cluster}
 	owners, err := b.Owners(ctx)
@@ -93,8 +93,8 @@ func (b Bucket) ClaimFirst(ctx context.Context, cluster string, c Claim) (Owner,
 	return own, errors.Join(fmt.Errorf("%w: %s", ErrOwned, others[len(others)-1].ClusterID), err)
 }
 
-// TakeOver claims the prefix and ends all earlier owners. If two clusters try concurrently, either the cluster with the lower claim
-// sees the higher claim and fails, or the cluster with the higher claim sees the lower claim and ends that cluster.
+// TakeOver claims the prefix and ends all earlier owners. If two clusters try concurrently, either the cluster with the lower claim sees
+// the higher claim and fails, or the cluster with the higher claim sees the lower claim and ends the other cluster.
 func (b Bucket) TakeOver(ctx context.Context, own Owner, c Claim) error {
 	if err := b.PutJSON(ctx, own.Key(), c); err != nil {
 		return err

@@ -8,7 +8,7 @@ import (
 	"github.com/cpnode/cpnode/objectstore"
 )
 
-// ListNewSegments adds to the catalog the segments that follow its last known segment. If there are few, that takes one request.
+// ListNewSegments adds to the catalog the segments after the last known segment. A few new segments take a single request.
 func (b Bucket) ListNewSegments(ctx context.Context, c *Catalog) error {
 	var after string
 	if chain := c.Chain(c.newestBaseIndex()); len(chain) > 0 { // list segments beyond a gap again, to find what fills the gap
@@ -44,9 +44,9 @@ func (c *Catalog) newestBaseIndex() uint64 {
 	return newest.Index
 }
 
-// Reaches reports whether a cluster's archive can be restored up to an index. It first lists only the bases and the segments from the
-// second newest base on, which is normally enough however large the archive is. Only if those do not reach the index does it list the
-// whole archive.
+// Reaches reports whether a cluster's archive can be restored up to an index. Reaches first lists only the bases and the segments from the
+// second newest base on, which is normally enough however large the archive is. The whole archive is listed only if the partial listing
+// does not reach the index.
 func (b Bucket) Reaches(ctx context.Context, at Location, index uint64) (bool, error) {
 	c := &Catalog{At: at}
 	err := b.List(ctx, at.Prefix()+"bases/", ListTimeout, func(name string, o objectstore.Object) { c.add("bases/"+name, o) })

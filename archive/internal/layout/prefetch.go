@@ -15,7 +15,7 @@ const (
 	prefetchBytes   = 24 << 20
 )
 
-// Wanted identifies an object to download, with an upper limit on its size.
+// Wanted identifies an object to download, with an upper limit on the size.
 type Wanted struct {
 	Key  string
 	Size int64
@@ -39,7 +39,8 @@ type fetch struct {
 	err     error
 }
 
-// Prefetch starts downloading objects in the background. The caller must close the result.
+// Prefetch starts downloading objects in the background. The downloads run ahead of the caller by up to prefetchObjects objects and
+// prefetchBytes of memory, and Next returns the objects in order. The caller must close the result.
 func (b Bucket) Prefetch(ctx context.Context, objects []Wanted) *Fetcher {
 	f := &Fetcher{memory: semaphore.NewWeighted(prefetchBytes), queue: make(chan *fetch, prefetchObjects)}
 	f.ctx, f.cancel = context.WithCancel(ctx)

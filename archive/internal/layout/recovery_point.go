@@ -7,13 +7,14 @@ import (
 	"github.com/cpnode/cpnode/objectstore"
 )
 
-// KeyRange is a set of keys that a single listing can find, with the prefix and start key of that listing.
+// KeyRange is a set of keys that a single listing can find, with the listing's prefix and start key.
 type KeyRange struct {
 	prefix, after string
 	keys          []string
 }
 
-// RecoveryPoint returns the keys that a restore of the newest state reads: the newest base, and the segments after that base.
+// RecoveryPoint returns the keys that a restore of the newest state reads: the newest base, and the later segments. The keys are grouped so
+// that a single listing can check each group.
 func (c *Catalog) RecoveryPoint() (ranges []KeyRange) {
 	base, ok := c.NewestBase(func(Base) bool { return true })
 	if !ok {
@@ -37,7 +38,7 @@ func (c *Catalog) RecoveryPoint() (ranges []KeyRange) {
 	return []KeyRange{parts, segments}
 }
 
-// HasAll reports whether the store lists all the keys. It is false if a listing fails.
+// HasAll reports whether the store lists all the keys. The result is false if a listing fails.
 func (b Bucket) HasAll(ctx context.Context, ranges []KeyRange) bool {
 	ctx, cancel := context.WithTimeout(ctx, ListTimeout)
 	defer cancel()

@@ -20,9 +20,9 @@ const (
 
 var requestBackoff = backoff.Policy{First: 150 * time.Millisecond, Max: time.Second}
 
-// retry repeats a failed request, up to the given number of attempts, so that one failure among thousands of requests does not abort a
+// retry repeats a failed request, up to the given number of attempts, so that a single failure among thousands of requests does not abort a
 // restore, a base or a transfer. A missing, corrupt or inaccessible object is not retried. A checksum mismatch is retried, because the
-// bytes may have been corrupted in transit. Mismatches are counted separately from failed requests, so that one corrupt download after
+// bytes may have been corrupted in transit. Mismatches are counted separately from failed requests, so that a single corrupt download after
 // an outage is not mistaken for a corrupt object.
 func retry(ctx context.Context, attempts int, request func() error) error {
 	var failed, corrupt int
@@ -48,8 +48,8 @@ func retry(ctx context.Context, attempts int, request func() error) error {
 	}
 }
 
-// retryDownload calls download, and retries failures. When walk.IsDiagnosisDue says so, normally after the last attempt, it diagnoses the
-// failure, and returns ErrDamaged or ErrInaccessible if the object itself is the cause.
+// retryDownload calls download, and retries failures. When walk.IsDiagnosisDue says so, normally after the last attempt, retryDownload
+// diagnoses the failure, and returns ErrDamaged or ErrInaccessible if the object itself is the cause.
 func (b Bucket) retryDownload(ctx context.Context, key string, download func() error) error {
 	failures := 0
 	return retry(ctx, getAttempts, func() error {
@@ -79,7 +79,7 @@ func (b Bucket) PutWithRetries(ctx context.Context, key string, content []byte) 
 	return retry(ctx, putAttempts, func() error { return b.Put(ctx, key, content) })
 }
 
-// Download writes an object to the beginning of a file, and calls check to verify the content. It returns ErrDamaged if the object has
+// Download writes an object to the beginning of a file, and calls check to verify the content. The error is ErrDamaged if the object has
 // the wrong size, and ErrFailsOwnChecksum if check returns that error for each of several downloads.
 func (b Bucket) Download(ctx context.Context, key string, size int64, file io.WriterAt, check func() error) error {
 	return b.retryDownload(ctx, key, func() error {

@@ -60,19 +60,20 @@ var (
 // PendingSegment collects committed entries until they are uploaded.
 type PendingSegment struct {
 	Segment
-	frames      []byte // the entries that are already compressed
+	frames      []byte // the compressed entries
 	framed      int    // the uncompressed size of frames
-	entries     []byte // the entries that are not yet compressed
+	entries     []byte // the entries not yet compressed
 	Changes     bool   // at least one entry is a restorable change, which justifies a PUT
 	DigestIndex uint64
 	Digest      store.Digest
-	encoder     *zstd.Encoder // nil until its first use
+	encoder     *zstd.Encoder // nil until first used
 }
 
 // Full reports whether the segment is large enough to be uploaded immediately.
 func (p *PendingSegment) Full() bool { return p.framed+len(p.entries) >= segmentBytes }
 
-// Reset empties the segment for reuse. It keeps the encoder, and also the entry buffer unless the load has dropped.
+// Reset empties the segment for reuse. The encoder is always kept. The entry buffer is kept only under high load, so that an idle cluster
+// frees the memory.
 func (p *PendingSegment) Reset() {
 	buffer := p.entries
 	// A segment that filled at least one zstd frame indicates high load. An unusually large buffer is dropped even then.
@@ -129,12 +130,13 @@ func (p *PendingSegment) Encode(at Location) []byte {
 	return binary.BigEndian.AppendUint32(content, crc32.Checksum(content, castagnoli))
 }
 
-// corruptSegment returns a function that builds an ErrDamaged with the segment's key and a reason.
+// corruptSegment returns a function for building an ErrDamaged with the segment's key and a reason.
 func corruptSegment(at Location, s Segment) func(why string) error {
 	return func(why string) error { return fmt.Errorf("%s %w: %s", at.Segment(s), ErrDamaged, why) }
 }
 
-// OpenSegment verifies the header and the checksum of the object of s, and returns its compressed entries.
+// OpenSegment verifies the header and the checksum of content, the downloaded object of the segment s, and returns the header and the
+// compressed entries.
 func OpenSegment(at Location, s Segment, content []byte) (h segmentHeader, frames []byte, _ error) {
 	corrupt := corruptSegment(at, s)
 	end := len(content) - crc32.Size
@@ -152,7 +154,7 @@ func OpenSegment(at Location, s Segment, content []byte) (h segmentHeader, frame
 	return h, content[n:end], nil
 }
 
-// DecodeSegment verifies the object of s, and returns its entries.
+// DecodeSegment verifies content, the downloaded object of the segment s, and returns the header and the Raft log entries.
 func DecodeSegment(at Location, s Segment, content []byte) (_ segmentHeader, entries []*raft.Log, _ error) {
 	h, frames, err := OpenSegment(at, s, content)
 	if err != nil {
@@ -178,7 +180,8 @@ func DecodeSegment(at Location, s Segment, content []byte) (_ segmentHeader, ent
 	return h, entries, nil
 }
 
-// cutEntry decodes the first entry of raw, and returns the rest, or nil if the entry is truncated.
+// cutEntry decodes the first log entry of raw, and returns the rest, or nil if the entry is truncated. An entry consists of a type byte,
+// the Raft term and the data's length as uvarints, and the data.
 func cutEntry(raw []byte, entry *raft.Log) (rest []byte) {
 	term, n := binary.Uvarint(raw[1:])
 	if n <= 0 {

@@ -12,11 +12,11 @@ import (
 )
 
 // backlog is the state of a mirror that cannot follow the source segment by segment: during the first copy, after falling behind the
-// source's window, and after a restore at the source. Each pass takes the source's newest state, and copies the objects that this state
-// needs. If the source has deleted some of those objects meanwhile, another pass copies the difference. The copy keeps its previous
-// state until a pass has copied everything.
+// source's window, and after a restore at the source. Each pass takes the source's newest state, and copies the objects needed by that
+// state. If the source has deleted some of the objects meanwhile, another pass copies the difference. The copy keeps the previous state
+// until a pass has copied everything.
 type backlog struct {
-	// predecessor describes the cluster whose state the copy holds. It is nil if the copy has no state yet.
+	// predecessor describes the cluster whose state the copy holds, and is nil if the copy has no state yet.
 	predecessor *ancestry
 	present     *walk.Listing // the objects in the target; nil until the target is listed
 }
@@ -28,8 +28,8 @@ type ancestry struct {
 	topics  map[store.TopicID]bool
 }
 
-// ancestryOf returns the cluster ID, Kafka leader epoch and topic IDs of a replayed state. These show whether one cluster was restored
-// from another.
+// ancestryOf returns the cluster ID, Kafka leader epoch and topic IDs of a replayed state. These values show whether a cluster was restored
+// from another cluster.
 func ancestryOf(r *replay.Replayer) (*ancestry, error) {
 	a := &ancestry{cluster: r.Point.ClusterID, epoch: r.Machine.Lineage().LeaderEpoch, topics: map[store.TopicID]bool{}}
 	return a, r.State.View(func(tx *store.ReadTx) error {
@@ -41,8 +41,8 @@ func ancestryOf(r *replay.Replayer) (*ancestry, error) {
 }
 
 // continues reports whether a is the same cluster as earlier, or was restored from earlier. A restored cluster has a higher leader epoch,
-// because every restore raises the epoch. It also shares a topic ID, which cannot be a coincidence because topic IDs are random. If
-// earlier has no topics, the epoch alone decides.
+// because every restore raises the epoch. A restored cluster also shares a topic ID, which cannot be a coincidence because topic IDs are
+// random. If earlier has no topics, the epoch alone decides.
 func (a *ancestry) continues(earlier *ancestry) bool {
 	if a.cluster == earlier.cluster {
 		return true
@@ -54,8 +54,8 @@ func (a *ancestry) continues(earlier *ancestry) bool {
 	return sharesTopic && a.epoch > earlier.epoch
 }
 
-// fallBehind stops following segments, and makes the mirror catch up from a whole state. It cancels any sweep: the catch-up lists the
-// target once, and a sweep must not delete objects that this listing reports as present.
+// fallBehind stops following segments, and makes the mirror catch up from a whole state. Any sweep is canceled: the catch-up lists the
+// target once, and a sweep must not delete objects that the listing reports as present.
 func (m *mirror) fallBehind() error {
 	m.sweeps.cancel()
 	predecessor, err := ancestryOf(m.scratch)
@@ -68,8 +68,9 @@ func (m *mirror) fallBehind() error {
 	return nil
 }
 
-// catchUp makes one pass of a mirror that is behind: it copies the objects of the source's newest state, and publishes that state as a
-// base. If the source has deleted some of the objects meanwhile, the mirror stays behind, and the next step makes another pass.
+// catchUp makes one pass while the mirror is behind. The pass copies the objects of the source's newest state, publishes the state as a
+// base, and puts the mirror in step. If the source has deleted some of the objects meanwhile, the mirror stays behind, and the next step
+// makes another pass.
 func (m *mirror) catchUp(ctx context.Context) error {
 	if err := m.takeNewestState(ctx); err != nil {
 		return err
@@ -102,8 +103,8 @@ func (m *mirror) catchUp(ctx context.Context) error {
 	return m.enterInStep()
 }
 
-// takeNewestState advances the scratch state to the end of the source's archive, starting again from a base if necessary. It stops the
-// mirror if an unrelated cluster has taken over the source.
+// takeNewestState advances the scratch state to the end of the source's archive, starting again from a base if necessary. The mirror stops
+// if an unrelated cluster has taken over the source, which means a cluster not restored from the predecessor, the cluster in the copy.
 func (m *mirror) takeNewestState(ctx context.Context) (err error) {
 	c := m.upstream.listed
 	from := replay.Source{Objects: m.Source}
@@ -132,12 +133,12 @@ func (m *mirror) takeNewestState(ctx context.Context) (err error) {
 	return err
 }
 
-// copyState copies the objects that a state needs and that are not in the listing present. Objects for which suspects returns true are
-// verified in the target, and replaced if corrupt; suspects may be nil. copyState returns errOutdated if the source has already deleted
-// objects of the state.
+// copyState copies the objects needed by a state, except the objects in the listing present, and returns the lost objects. Objects for
+// which suspects returns true are verified in the target, and replaced if corrupt; suspects may be nil. copyState returns errOutdated if
+// the source has already deleted objects of the state.
 func (m *sides) copyState(ctx context.Context, r *replay.Replayer, present *walk.Listing, suspects func(walk.Need) bool) (losses, error) {
 	now := time.Now()
-	// The first traversal only counts the missing objects, for the progress log. The second traversal copies them.
+	// The first traversal only counts the missing objects, for the progress log. The second traversal copies the objects.
 	missing := &tally{present: present}
 	if err := r.State.View(func(tx *store.ReadTx) error { return new(walk.References).All(tx, now, missing) }); err != nil {
 		return losses{}, err
@@ -152,5 +153,6 @@ func (m *sides) copyState(ctx context.Context, r *replay.Replayer, present *walk
 		return lost, cmp.Or(failure, err)
 	}
 	m.metrics.lost.replace(lost)
+	// t.inaccessible is an error if the target refused to serve a suspect object, which therefore could not be verified.
 	return lost, t.inaccessible
 }

@@ -18,10 +18,10 @@ const (
 	objectOverheadBytes = 200
 )
 
-// blockSums has a CRC-32 for each block of an object, computed from the bytes that this process uploaded to the copy.
+// blockSums has a CRC-32 for each block of an object, computed from the bytes uploaded by this process to the copy.
 //
-// A record batch's own checksum is not enough to prove that a rebuilt object equals the source's object: that checksum omits the base
-// offset and the leader epoch, and is also valid for a record batch that belongs elsewhere. The state has no checksum of an object.
+// A record batch's own checksum is not enough to prove that a rebuilt object equals the source's object: the batch's checksum omits the
+// base offset and the leader epoch, and is also valid for a record batch that belongs elsewhere. The state has no checksum of an object.
 type blockSums struct {
 	size int64
 	sums []uint32
@@ -35,7 +35,7 @@ func (s blockSums) widen(from, to int64) (blockFrom, blockTo int64) {
 }
 
 // matches reports whether content, which was read from the object at byte from, matches the checksums of the uploaded blocks. The range
-// must consist of whole blocks, as widen returns them.
+// must consist of whole blocks, as returned by widen.
 func (s blockSums) matches(from int64, content []byte) bool {
 	for block := from / blockBytes; len(content) > 0; block++ {
 		size := min(len(content), blockBytes)
@@ -59,7 +59,7 @@ func newChecksums() *checksums { return &checksums{current: map[string]blockSums
 
 var blockBuffers = sync.Pool{New: func() any { return new([blockBytes]byte) }}
 
-// record computes and stores the block checksums of an intact object in the copy. It ignores objects that no broker wrote, because only
+// record computes and stores the block checksums of an intact object in the copy. Objects that no broker wrote are ignored, because only
 // brokers guarantee that a key is never reused.
 func (c *checksums) record(n walk.Need, content io.ReaderAt) error {
 	if !ops.IsBrokerKey(n.Key) {

@@ -38,8 +38,9 @@ type fetchedSegment struct {
 
 func (m *mirror) scratchPath() string { return m.dir.file(stateFile) }
 
-// resume replays the copy's archive into the scratch state, to find where the copy ends. The copy has all objects of its newest state,
-// so the mirror is then in step. If the copy cannot be replayed, the mirror is behind.
+// resume replays the copy's archive into the scratch state, to find where the copy ends. The copy always has all objects of the copy's
+// newest state, so the mirror is then in step. The note supplies the initial values of the lag and lost-object metrics. If the copy cannot
+// be replayed, the mirror is behind.
 func (m *mirror) resume(ctx context.Context) error {
 	note, err := m.target.ReadNote(ctx)
 	if err != nil {
@@ -87,8 +88,9 @@ func (m *mirror) enterInStep() error {
 	return nil
 }
 
-// follow copies the next batch of segments. Whenever the source has a new base, follow also writes a base to the copy, which limits the
-// duration of a restore and allows the deletion of old bases and segments, which contain inline records.
+// follow copies the next batch of segments, or finishes m.pending, a batch already applied to the scratch state. follow returns early if
+// the mirror falls behind meanwhile. Whenever the source has a new base, follow also writes a base to the copy, which limits the duration
+// of a restore and allows the deletion of old bases and segments, which contain inline records.
 func (m *mirror) follow(ctx context.Context) error {
 	if m.pending == nil {
 		if err := m.readBatch(ctx); err != nil || m.state != inStep {
@@ -108,8 +110,8 @@ func (m *mirror) follow(ctx context.Context) error {
 	return nil
 }
 
-// readBatch applies segments of the source to the scratch state, and makes them the pending batch. While the segments are applied, the
-// batch collects the objects and table versions that they add, and the recipes of merged objects.
+// readBatch applies segments of the source to the scratch state, and makes the segments the pending batch, which remains to be copied.
+// Meanwhile, the batch collects the added objects and table versions, and the recipes of merged objects.
 func (m *mirror) readBatch(ctx context.Context) error {
 	c := m.upstream.listed
 	chain := c.Chain(m.scratch.Last)
@@ -151,7 +153,7 @@ func (m *mirror) readBatch(ctx context.Context) error {
 }
 
 // handleSegmentError handles the error of reading a segment. If the segment is missing or corrupt and the source has a newer base, the
-// mirror falls behind, to continue from that base. Otherwise the error is returned.
+// mirror falls behind, to continue from the newer base. Otherwise the error is returned.
 func (m *mirror) handleSegmentError(err error) error {
 	if layout.IsLost(err) && m.upstream.newestBase().Index > m.scratch.Last {
 		return m.fallBehind()
@@ -160,7 +162,7 @@ func (m *mirror) handleSegmentError(err error) error {
 }
 
 // apply applies a segment to the scratch state. If the segment is corrupt, the scratch state is unchanged. After any other error, the
-// scratch state is unusable.
+// scratch state is unusable: a full scratch directory resets the mirror, and the remaining errors stop the mirror.
 func (m *mirror) apply(s layout.Segment, content []byte) error {
 	err := m.scratch.ApplySegment(m.upstream.listed.At, s, content)
 	switch {
@@ -200,6 +202,7 @@ func (m *mirror) copyBatch(ctx context.Context, b *batch) error {
 	for _, v := range b.versions {
 		_ = t.AddVersion(v) // finish returns the error
 	}
+	// errOutdated means that the source has already deleted objects of these segments, so the mirror must catch up from a newer state.
 	lost, err := t.finish(m.scratch.Point.ClusterID, b.after)
 	if errors.Is(err, errOutdated) {
 		return m.fallBehind()

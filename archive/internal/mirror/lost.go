@@ -9,13 +9,13 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// lostObjects tracks the objects that the cluster needs and that neither store has intact. The mirror's steps and sweeps use it
+// lostObjects tracks the objects that the cluster needs and that neither store has intact. The mirror's steps and sweeps call the methods
 // concurrently.
 type lostObjects struct {
 	mu sync.Mutex
 	// fileIDs maps the keys of up to maxRetriedLosses lost objects to their file IDs. A table file has the ID 0.
 	fileIDs map[string]uint64
-	// unlisted counts the lost objects that are not in fileIDs. Only a sweep can recount them.
+	// unlisted counts the lost objects missing from fileIDs. Only a sweep can recount these objects.
 	unlisted int64
 }
 
@@ -39,7 +39,8 @@ func (l *lostObjects) add(more losses) {
 	l.unlisted += more.count - l.list(more.needs)
 }
 
-// list adds needs to fileIDs while there is capacity, and returns how many of the needs are now in fileIDs.
+// list adds lost objects to fileIDs, the map from key to file ID, up to maxRetriedLosses entries. The result is how many of the needs are
+// now in the map. The caller holds l.mu.
 func (l *lostObjects) list(needs []walk.Need) (listed int64) {
 	if l.fileIDs == nil {
 		l.fileIDs = map[string]uint64{}
@@ -53,8 +54,8 @@ func (l *lostObjects) list(needs []walk.Need) (listed int64) {
 	return listed
 }
 
-// update records the result of a retry. It removes the retried objects that were copied, and adds any lost table files that the retry
-// discovered. still holds the losses that remain after the retry.
+// update records the result of another attempt to copy lost objects. The retried objects that were copied stop counting as lost, and any
+// lost table files discovered by the retry are added. still holds the losses that remain after the retry.
 func (l *lostObjects) update(retried []walk.Need, copied *walk.Listing, still losses) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -67,8 +68,9 @@ func (l *lostObjects) update(retried []walk.Need, copied *walk.Listing, still lo
 	l.list(slices.DeleteFunc(slices.Clone(still.needs), func(n walk.Need) bool { return n.Table == nil }))
 }
 
-// removeUnneeded removes the objects that the state no longer needs. Table files, which have the ID 0, are kept. needsRecount is true if
-// fileIDs became empty while l.unlisted still counts lost objects that did not fit there. Only a sweep can count those objects again.
+// removeUnneeded stops tracking the lost objects that the state no longer needs. Table files, which have the ID 0, are kept. needsRecount
+// is true if fileIDs became empty while l.unlisted still counts lost objects that did not fit there. Only a sweep can recount the unlisted
+// objects.
 func (l *lostObjects) removeUnneeded(tx *store.ReadTx) (needsRecount bool, failure error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -88,7 +90,8 @@ func (l *lostObjects) removeUnneeded(tx *store.ReadTx) (needsRecount bool, failu
 }
 
 // forgetUnneededLosses stops counting lost objects whose records were deleted or discarded with cpnode files give-up, so that the alert
-// clears before the next sweep.
+// clears before the next sweep. If some lost objects are only counted and not tracked by key, and no tracked object remains, a sweep
+// becomes due to recount them.
 func (m *mirror) forgetUnneededLosses() error {
 	if m.metrics.lost.count() == 0 {
 		return nil

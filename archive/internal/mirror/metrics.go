@@ -19,7 +19,8 @@ type metrics struct {
 	stopped, sweepFails               atomic.Bool
 }
 
-// newMetrics registers the mirror's metrics. The lag is measured from now until the copy's note, or the first catch-up, provides a time.
+// newMetrics registers the mirror's metrics. The lag is the time since caughtUpAt, which starts as the current time, and is later set from
+// the copy's note or when the mirror catches up.
 func newMetrics(r prometheus.Registerer) *metrics {
 	m := &metrics{}
 	m.caughtUpAt.Store(time.Now().UnixMilli())
@@ -50,7 +51,7 @@ func newMetrics(r prometheus.Registerer) *metrics {
 	return m
 }
 
-// oneIf returns a gauge function that yields 1 while the flag is set, and otherwise 0.
+// oneIf returns a gauge function yielding 1 while the flag is set, and otherwise 0.
 func oneIf(holds *atomic.Bool) func() float64 {
 	return func() float64 {
 		if holds.Load() {

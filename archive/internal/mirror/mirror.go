@@ -1,19 +1,23 @@
 // Package mirror keeps a copy of a cluster's object store in another store. The cluster can be restored from the copy at any time.
 //
-// The source is the cluster's store, and the target holds the copy. The mirror replays the source's archive into a local scratch state,
-// to learn which objects each Raft log segment needs. The mirror is in step while it copies segment by segment, and behind while it
-// catches up from a whole state. A sweep periodically deletes from the copy what has left the window, and copies missing objects again.
-// The note is a small status object in the copy. DESIGN.md describes the protocol.
+// The source is the cluster's store, and the target holds the copy. The mirror replays the source's archive into a local scratch state, to
+// learn which objects each Raft log segment needs. The mirror is in step while copying segment by segment, behind while catching up from a
+// whole state, and searching until the end of the copy is known. A sweep periodically deletes from the copy what has left the window, and
+// copies missing objects again. The survivors are the objects that a sweep must keep. The note is a small status object in the copy.
+// DESIGN.md describes the protocol.
 //
 // Other terms:
-//   - Package archive defines base, segment, claim, window and floor. A base is a backup of the whole state, the floor is the oldest
-//     restorable log index, and a claim records which cluster owns a store.
-//   - A need (walk.Need) is a data object or a file of an Iceberg table that a state refers to. A need is lost if neither store has it
+//   - Package archive defines base, segment, claim, window and floor. A state is the cluster's metadata at one Raft log index, and a file
+//     is the state's entry for a data object. A base is a backup of the whole state, the window is the restorable period, the floor is the
+//     oldest restorable log index, and a claim records which cluster owns a store.
+//   - A need (walk.Need) is a data object or an Iceberg table file that a state refers to. A need is lost if neither store has the object
 //     intact. A transfer copies a set of needs in parallel.
-//   - A batch is a group of segments that are copied together. A review lists the source's whole archive, and checks the claims.
+//   - A batch is a group of segments copied together. A review lists the source's whole archive, and checks the claims. The field upstream
+//     holds the mirror's latest listing of the source's archive.
 //   - A row is the state's entry for adjacent record batches in an object. A merge copies rows from input objects into a merged object.
-//   - With Config.Rebuild, the mirror rebuilds a merged object, the output, from the inputs in the copy instead of downloading it. The
-//     object's recipe lists its rows, which are called pieces. An inline row has its bytes in the state instead of an object.
+//   - With Config.Rebuild, the mirror rebuilds a merged object, the output, from the inputs in the copy instead of downloading the object.
+//     The recipe lists the output's rows, which are called pieces. An inline row's bytes are stored in the state instead of an object.
+//     Block checksums, recorded at each upload, verify what is read back from the inputs.
 package mirror
 
 import (
@@ -34,7 +38,7 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// Config is archive.MirrorConfig, which describes its fields.
+// Config is archive.MirrorConfig, which describes the fields.
 type Config struct {
 	Source, Target  objectstore.Store
 	SourceLocation  string
@@ -66,7 +70,7 @@ type Report struct {
 	RebuiltBytes         int64
 }
 
-// ErrStopped means that the mirror must not continue. Its text begins the error message.
+// ErrStopped means that the mirror must not continue. The text begins the error message.
 var ErrStopped = errors.New("the mirror has stopped")
 
 // stop returns an ErrStopped with the given reason, which terminates the mirror.
@@ -85,11 +89,11 @@ const (
 	searching state = iota
 	// inStep means that the scratch state equals the copy's newest state, or will once the pending batch is copied.
 	inStep
-	// behind means that the scratch state, if any, is ahead of the copy, and the copy is missing some of that state's objects.
+	// behind means that the scratch state, if any, is ahead of the copy, and the copy is missing some of the scratch state's objects.
 	behind
 )
 
-// sides holds the source, the target and everything else that the mirror's steps and sweeps share. A sweep gets its own copy of the
+// sides holds the source, the target and everything else that the mirror's steps and sweeps share. A sweep gets a separate copy of the
 // struct. The values behind the pointers are safe for concurrent use.
 type sides struct {
 	Config
@@ -99,7 +103,7 @@ type sides struct {
 	metrics        *metrics
 	// checksums is empty unless the mirror rebuilds.
 	checksums *checksums
-	// mirrored caches the claims in the target that are known to be mirrored. A sweep has a separate map.
+	// mirrored caches the target's claims known to be mirrored. A sweep has a separate map.
 	mirrored map[layout.Owner]bool
 }
 
@@ -125,8 +129,8 @@ type mirror struct {
 	sweeps     sweeps
 }
 
-// tablesOf returns the table functions of a configuration. It falls back to TableFiles, which reports no sizes, because programs
-// written for release 0.6.0 set only that field.
+// tablesOf returns the configured functions that enumerate and verify the files of an Iceberg table. Without SizedTableFiles, tablesOf
+// falls back to TableFiles, which reports no sizes, because programs written for release 0.6.0 set only TableFiles.
 func tablesOf(c *Config) walk.Tables {
 	tables := walk.Tables{EachFile: c.SizedTableFiles, CheckFile: c.CheckTableFile}
 	if tables.EachFile == nil {
@@ -171,7 +175,7 @@ func Run(ctx context.Context, c Config) (Report, error) {
 	return report, err
 }
 
-// named wraps a store so that its errors include the given name, because the source and the target have the same keys.
+// named wraps a store so that the store's errors include the given name, because the source and the target have the same keys.
 func named(s objectstore.Store, name string) objectstore.Store {
 	return objectstore.Intercept(s, func(_ context.Context, _ objectstore.Request, do func() error) error {
 		if err := do(); err != nil {
@@ -216,8 +220,8 @@ func (m *mirror) run(ctx context.Context) error {
 	}
 }
 
-// step polls the source, and copies the next batch of segments or, if the mirror is behind, the objects of the source's newest state. It
-// reports whether the copy then has everything that the source listed.
+// step polls the source, and copies the next batch of segments or, if the mirror is behind, the objects of the source's newest state. The
+// result reports whether the copy then has everything that the source listed.
 func (m *mirror) step(ctx context.Context) (hasCaughtUp bool, _ error) {
 	if err := m.keepScratchDir(); err != nil {
 		return false, err
@@ -253,8 +257,8 @@ func (m *mirror) step(ctx context.Context) (hasCaughtUp bool, _ error) {
 	return true, m.noteProgress(ctx)
 }
 
-// noteProgress records that the copy has caught up with the last listing, in the metrics and periodically in the note. It also starts a
-// sweep if one is due, because old states may be deleted only from a copy that has caught up.
+// noteProgress records that the copy has caught up with the last listing, in the metrics and periodically in the note. noteProgress also
+// starts a due sweep, because old states may be deleted only from a copy that has caught up.
 func (m *mirror) noteProgress(ctx context.Context) error {
 	// If the cluster writes data objects but no segments, a copy of the whole archive is still not up to date.
 	if !m.upstream.hasStalled {
@@ -271,8 +275,8 @@ func (m *mirror) noteProgress(ctx context.Context) error {
 	if err := m.checkForStall(ctx); err != nil {
 		return err
 	}
-	// The sweep keeps whatever arrived within the window, measured on the target's clock. It also keeps whatever arrived since the last
-	// review, because the copy is only known to have been complete then. That review may be long ago if this process was stalled.
+	// The sweep keeps whatever arrived within the window, measured on the target's clock. The sweep also keeps whatever arrived since the
+	// last review, because the copy is only known to have been complete then. The last review may be long ago if this process was stalled.
 	m.sweepIfDue(ctx, putAt.Add(-max(m.Window, time.Since(m.upstream.reviewedAt))))
 	return nil
 }
@@ -297,8 +301,8 @@ func (m *mirror) putNote(ctx context.Context) (putAt time.Time, _ error) {
 	return m.target.PutNote(ctx, note)
 }
 
-// finishOnce completes a run with Config.Once. It waits for the sweep, which recounts the lost objects, and updates the note if the
-// note is outdated.
+// finishOnce completes a run with Config.Once. finishOnce waits for the sweep, which recounts the lost objects. The note is then rewritten
+// if the last written note (m.noted) has a different count, or predates the last listing of the source.
 func (m *mirror) finishOnce(ctx context.Context) error {
 	if err := m.sweeps.wait(); err != nil {
 		return err

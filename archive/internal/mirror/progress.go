@@ -11,8 +11,8 @@ import (
 
 const progressInterval = 10 * time.Second
 
-// tally is a walk.Collector that counts the data objects missing from the target. It omits table files, which are known only after
-// their manifests are read.
+// tally is a walk.Collector that counts the data objects missing from the target. Table files are omitted, because they are known only
+// after the manifests are read.
 type tally struct {
 	present        *walk.Listing
 	objects, bytes int64
@@ -28,7 +28,8 @@ func (t *tally) AddObject(o walk.Need) error {
 
 func (*tally) AddVersion(walk.Version) error { return nil }
 
-// showProgress periodically logs the progress of a transfer, until the returned function is called.
+// showProgress periodically logs the progress of a transfer toward total, and updates the metric of pending bytes, until the returned
+// function is called.
 func (m *sides) showProgress(t *transfer, total *tally) (end func()) {
 	ctx, cancel := context.WithCancel(t.parent)
 	var showing sync.WaitGroup

@@ -41,22 +41,23 @@ var (
 	errOutputCorrupt = errors.New("the rebuilt object fails its checksums")
 )
 
-// rebuilder copies the data objects of a batch. It rebuilds merged objects from the copy, and downloads all other objects.
+// rebuilder copies the data objects of a batch. Merged objects are rebuilt from the copy, and all other objects are downloaded.
 //
-// Invariant: a rebuilt object is uploaded only if each of its bytes comes from a block that matches the checksum of an earlier upload,
-// from the scratch state, or from the source's object itself. So corruption in the copy never spreads to a new object.
+// Invariant: a rebuilt object is uploaded only if each byte comes from a block that matches the checksum of an earlier upload, from the
+// scratch state, or from the source's object itself. So corruption in the copy never spreads to a new object.
 type rebuilder struct {
 	*transfer
 	recipes    *recipes
 	spareGets  *int64
 	downloads  sync.WaitGroup
 	readMemory *semaphore.Weighted
-	// badInputs holds the input objects that the current group found missing or corrupt in the copy. It maps keys to *store.File.
+	// badInputs holds the input objects that the current group found missing or corrupt in the copy. The values are of type *store.File, by
+	// key.
 	badInputs sync.Map
 }
 
-// addObjects starts copying the data objects of a batch that are not yet present. A merged object is rebuilt if it has a recipe and is at
-// most groupBytes large, and any other object is downloaded. t.finish waits for the copies, and returns any error.
+// addObjects starts copying the data objects of a batch that are not yet in the target. A merged object with a recipe and at most
+// groupBytes bytes is rebuilt, and any other object is downloaded. t.finish waits for the copies, and returns any error.
 func (m *mirror) addObjects(t *transfer, b *batch) {
 	r := &rebuilder{transfer: t, recipes: b.recipes, spareGets: &m.spareGets, readMemory: semaphore.NewWeighted(readingBytes)}
 	var merged []walk.Need
@@ -82,7 +83,7 @@ func (r *rebuilder) download(n walk.Need) {
 }
 
 // rebuildAll rebuilds merged objects in groups that share their reads of the inputs, and downloads the objects that cannot be rebuilt.
-// merged must be in commit order, in which every object follows its inputs.
+// merged must be in commit order, in which inputs precede outputs.
 func (r *rebuilder) rebuildAll(merged []walk.Need) error {
 	for len(merged) > 0 {
 		r.downloads.Wait() // the downloaded objects may be inputs
@@ -105,8 +106,8 @@ func (r *rebuilder) rebuildAll(merged []walk.Need) error {
 	return nil
 }
 
-// replaceBadInputs copies the missing and corrupt inputs again, because earlier states of the copy and later merges still need them. A
-// failure does not stop the mirror, since the sweep and `archive verify` find such objects too.
+// replaceBadInputs downloads again the merge inputs that rebuilding has found missing or corrupt in the copy. Earlier states of the copy
+// and later merges still need the inputs. A failure does not stop the mirror, since the sweep and `archive verify` find such objects too.
 func (r *rebuilder) replaceBadInputs() {
 	var inputs []*store.File
 	for _, input := range r.badInputs.Range {
@@ -114,7 +115,7 @@ func (r *rebuilder) replaceBadInputs() {
 	}
 	r.badInputs.Clear()
 	err := inParallel(inputs, func(input *store.File) error {
-		// The source may have deleted the input since the merge. A need with IsHeld does not count as lost in that case.
+		// The source may have deleted the input since the merge. A need with IsHeld then does not count as lost.
 		return r.copyIfCorrupt(walk.Need{Key: input.ObjectKey, Size: input.Size, FileID: input.ID, IsHeld: true})
 	})
 	if err != nil && r.ctx.Err() == nil {
@@ -144,9 +145,9 @@ func (r *rebuilder) dropPresent(g *group) error {
 	return err
 }
 
-// rebuildGroup assembles the group's merged objects in scratch files, from ranges of their inputs in the copy, and uploads them. It
-// returns the objects that must be downloaded instead: those that have no usable piece or have failed, or all objects if the reads would
-// cost more than they save.
+// rebuildGroup assembles the group's merged objects in scratch files, from ranges of their inputs in the copy, and uploads the results. The
+// returned objects must be downloaded instead: the objects without a usable piece, the failed objects, or all objects if the reads would
+// cost more than downloading.
 func (r *rebuilder) rebuildGroup(g *group) (remaining []*output, _ error) {
 	outputs := g.sortedOutputs()
 	reads, savedBytes := g.planReads()
@@ -196,8 +197,8 @@ func inParallel[T any](items []T, do func(T) error) error {
 	return all.Wait()
 }
 
-// spendGets reports whether a group's GETs are worthwhile: each GET must save bytesPerGet of downloads from the source. Any excess GETs
-// are allowed while the process's fixed budget, spareGets, covers them, and are deducted from that budget.
+// spendGets reports whether a group's GETs are worthwhile: each GET must save bytesPerGet of downloads from the source. Any excess GETs are
+// allowed while the process's fixed budget, spareGets, is sufficient, and are deducted from the budget.
 func (r *rebuilder) spendGets(gets, savedBytes int64) bool {
 	excess := max(gets-savedBytes/bytesPerGet, 0)
 	if excess > *r.spareGets {
@@ -207,11 +208,11 @@ func (r *rebuilder) spendGets(gets, savedBytes int64) bool {
 	return true
 }
 
-// copyRows reads a range of an input, verifies the range, and writes its rows into their outputs. A problem with the input marks those
-// outputs as failed, so that they are downloaded instead. An error is returned only if a scratch file cannot be written, or the transfer
-// is canceled.
+// copyRows reads a range of an input from the copy, verifies the range against the block checksums, and writes each row into the output's
+// scratch file. A placement is a row with its output and position. After a problem with the input, the outputs are marked as failed, and
+// are downloaded instead. An error is returned only if a scratch file cannot be written, or the transfer is canceled.
 func (r *rebuilder) copyRows(read inputRead, sums blockSums) error {
-	// Skip the read if all of its outputs have already failed.
+	// Skip the read if all outputs have already failed.
 	if !slices.ContainsFunc(read.placements, func(p placement) bool { return !p.output.hasFailed() }) {
 		return nil
 	}
@@ -232,7 +233,7 @@ func (r *rebuilder) copyRows(read inputRead, sums blockSums) error {
 			row := content[p.from-from:][:p.size]
 			problem := readErr
 			if problem == nil {
-				// Convert verifies the row, and changes it in place as the merge did.
+				// Convert verifies the row, and rewrites the bytes in place as the merge did.
 				problem = p.layout.Convert(row)
 			}
 			if problem != nil {
@@ -268,9 +269,9 @@ func (r *rebuilder) retryRead(read func(context.Context) error) error {
 	}
 }
 
-// complete finishes an output whose pieces from other objects are already written. It writes the inline rows, and downloads from the
-// source the bytes after the last piece. It then verifies the whole object, and uploads the object. An output that has failed is skipped
-// without an error, because the caller downloads it.
+// complete finishes an output whose pieces from other objects are already written. complete writes the inline rows, downloads from the
+// source the bytes after the last piece, and then verifies and uploads the whole object. A failed output is skipped without an error,
+// because the caller downloads failed outputs.
 func (r *rebuilder) complete(o *output) error {
 	for i := range o.pieces {
 		if _, err := o.file.WriteAt(o.pieces[i].inline, o.pieces[i].position); err != nil {
@@ -309,8 +310,8 @@ func (r *rebuilder) downloadRange(o *output, from, size int64) error {
 	})
 }
 
-// forgetMergedInputs drops the block checksums of the batch's merge inputs that no row refers to any more, because no later merge will
-// read them.
+// forgetMergedInputs drops the block checksums of the batch's merge inputs that no row refers to any more, because no later merge will read
+// such an input. A file without rows is no longer in the state FileUploaded.
 func (m *mirror) forgetMergedInputs(b *batch) error {
 	return m.scratch.State.View(func(tx *store.ReadTx) (failure error) {
 		for id, input := range b.recipes.inputs {

@@ -13,11 +13,11 @@ import (
 const (
 	// maxReadBytes limits the range of rows that one GET reads. Rows that are at most maxGapBytes apart share a GET.
 	maxReadBytes, maxGapBytes = 8 << 20, 1 << 20
-	// groupBytes limits the scratch space for the objects that are rebuilt together. It is enough for the output of several merge jobs.
+	// groupBytes limits the scratch space for the objects rebuilt together, and is enough for the output of several merge jobs.
 	groupBytes = spoolBytes / 2
 )
 
-// output is a merged object that is being rebuilt.
+// output is a merged object being rebuilt.
 type output struct {
 	walk.Need
 	// pieces cover the first rebuiltBytes of the object without a gap. The remainder is downloaded.
@@ -32,9 +32,9 @@ type output struct {
 func (o *output) fail(reason error) { o.failure.CompareAndSwap(nil, &reason) }
 func (o *output) hasFailed() bool   { return o.failure.Load() != nil }
 
-// planOutput decides how much of a merged object can be rebuilt. It selects pieces from the start of the object, and stops at a gap, or at
-// a piece that the known block checksums cannot verify. The rest of the object will be downloaded. planOutput adds the checksums of the
-// selected inputs to the group.
+// planOutput decides how much of a merged object can be rebuilt. Pieces are selected from the start of the object, and the selection stops
+// at a gap, or at a piece that the known block checksums cannot verify. The rest of the object will be downloaded. planOutput adds the
+// checksums of the selected inputs to the group.
 func (g *group) planOutput(n walk.Need, pieces []piece, known *checksums) *output {
 	o := &output{Need: n}
 	for i := range pieces {
@@ -55,8 +55,8 @@ func (g *group) planOutput(n walk.Need, pieces []piece, known *checksums) *outpu
 	return o
 }
 
-// group is a set of merged objects that are rebuilt together. A merge job spreads each input over all of its outputs, so rebuilding
-// them together reads each input once instead of once per output.
+// group is a set of merged objects rebuilt together. A merge job spreads each input over all outputs, so rebuilding the outputs together
+// reads each input once instead of once per output.
 type group struct {
 	outputs map[string]*output   // by key
 	sums    map[string]blockSums // by the key of an input
@@ -87,15 +87,15 @@ type placement struct {
 	output *output
 }
 
-// inputRead is one GET from the copy. Its range spans the placements, and is not yet widened to whole blocks.
+// inputRead is one GET from the copy. The range spans the placements, and is not yet widened to whole blocks.
 type inputRead struct {
 	key        string
 	from, to   int64
 	placements []placement
 }
 
-// planReads returns the ranged GETs that fetch the group's pieces from their inputs, and the total size of those pieces. Nearby pieces of
-// the same input share a GET. Inline pieces need no GET, and are not counted.
+// planReads returns the ranged GETs that fetch the group's pieces from their inputs, and the total size of the fetched pieces. Nearby
+// pieces of the same input share a GET. Inline pieces need no GET, and are not counted.
 func (g *group) planReads() (reads []inputRead, bytes int64) {
 	var placements []placement
 	for _, o := range g.outputs {
@@ -120,7 +120,7 @@ func (g *group) planReads() (reads []inputRead, bytes int64) {
 	return reads, bytes
 }
 
-// accepts reports whether a row is near enough to be added to this GET. It rejects a row that overlaps the previous row, because copyRows
+// accepts reports whether a row is near enough to be added to this GET. A row overlapping the previous row is rejected, because copyRows
 // modifies each row in the shared read buffer.
 func (r *inputRead) accepts(p placement) bool {
 	gap := p.from - r.to

@@ -9,7 +9,7 @@ import (
 )
 
 const (
-	// A batch ends with the segment in which its recipes reach recipeBytes of memory. Merges beyond maxRecipeBytes are downloaded.
+	// A batch ends with the segment in which the recipes reach recipeBytes of memory. Merges beyond maxRecipeBytes are downloaded.
 	recipeBytes, maxRecipeBytes = 32 << 20, 96 << 20
 	// pieceBytes is the memory of a piece, without inline content.
 	pieceBytes = 96
@@ -19,7 +19,7 @@ const (
 type piece struct {
 	position, size int64 // in the merged object
 	layout         mergelayout.Row
-	// The row is stored in input at byte from. An inline row has no input, and has its converted bytes in inline.
+	// The row is stored in input at byte from. An inline row has no input, and inline holds the converted bytes.
 	input  *store.File
 	from   int64
 	inline []byte
@@ -39,7 +39,7 @@ func newRecipes() *recipes {
 
 func (r *recipes) isFull() bool { return r.bytes >= recipeBytes }
 
-// addMerge extends a merged object's recipe with the rows that one merge-batches log entry copies into that object. tx is the state before
+// addMerge extends a merged object's recipe with the rows that one merge-batches log entry copies into the object. tx is the state before
 // the entry. Each item of the entry replaces consecutive rows of one partition. addMerge stops at the first row that cannot be used for
 // rebuilding.
 func (r *recipes) addMerge(tx *store.ReadTx, entry []byte) error {
@@ -69,9 +69,9 @@ func (r *recipes) addMerge(tx *store.ReadTx, entry []byte) error {
 	return nil
 }
 
-// decodeMerge returns the request of a merge-batches entry, with only that entry's items, although a merge can span several entries.
-// Package ops exposes the fields of a command only through ops.Describe, so the request is converted by way of JSON. An entry that does
-// not decode is reported when the scratch state applies the entry.
+// decodeMerge returns the request of a merge-batches entry, with only this entry's items, although a merge can span several entries.
+// Package ops exposes the fields of a command only through ops.Describe, so the request is converted by way of JSON. An undecodable entry
+// is reported when the scratch state applies the entry.
 func decodeMerge(entry []byte) (request ops.MergeBatchesRequest, isDecoded bool) {
 	decoded, err := ops.Decode(entry)
 	if err != nil {
@@ -82,8 +82,9 @@ func decodeMerge(entry []byte) (request ops.MergeBatchesRequest, isDecoded bool)
 	return request, isDecoded
 }
 
-// pieceOf returns the piece for a row: the row's position in its input object, or the bytes of an inline row. It reports false if the row
-// cannot be used to rebuild an object.
+// pieceOf returns the piece for a row: the row's position in the input object, or the bytes of an inline row. isUsable is false if the row
+// is too large, is inline and corrupt, or may have changed since the merger read the row, or if the recipes have reached their memory
+// limit.
 func (r *recipes) pieceOf(tx *store.ReadTx, row *store.Batch, logStartOffset int64) (p piece, isUsable bool, _ error) {
 	if r.bytes >= maxRecipeBytes || row.ByteSize > maxReadBytes {
 		return p, false, nil
@@ -105,14 +106,14 @@ func (r *recipes) pieceOf(tx *store.ReadTx, row *store.Batch, logStartOffset int
 	if p.input, err = r.inputOf(tx, row.FileID); err != nil {
 		return p, false, err
 	}
-	// Erasure, the physical removal of deleted records, moves a row that begins below the log start offset. That changes the row's bytes
-	// but not its ID. If it happened after the merger had read the row, and the size stayed the same, the merged object has the earlier
-	// bytes.
+	// Erasure, the physical removal of deleted records, moves a row that begins below the log start offset. The move changes the row's
+	// bytes but not the row's ID. If the move happened after the merger had read the row, and the size stayed the same, the merged object
+	// has the earlier bytes.
 	mayBeErased := row.BaseOffset < logStartOffset && p.input.Reason == store.FileReasonMerge
 	return p, !mayBeErased, nil
 }
 
-// inputOf returns the state's entry for a merge input, and caches the entry so that all pieces of that input share it.
+// inputOf returns the state's entry for a merge input, and caches the entry so that all pieces of the input share a single entry.
 func (r *recipes) inputOf(tx *store.ReadTx, fileID uint64) (*store.File, error) {
 	if input, isKnown := r.inputs[fileID]; isKnown {
 		return input, nil
@@ -132,8 +133,8 @@ type rowFinder struct {
 	cursor store.BatchCursor // at the last row of the previous item
 }
 
-// replacedBy returns the consecutive rows of one partition that an item of a merge replaces. It returns no rows unless the state has
-// exactly the rows that the item describes.
+// replacedBy returns the consecutive rows of one partition that an item of a merge replaces. The result is empty unless the state has
+// exactly the item's number of rows (item.Replaced) and bytes.
 func (f *rowFinder) replacedBy(item ops.MergeBatch) (rows []store.Batch, _ error) {
 	if isFound, err := f.seek(item); err != nil || !isFound {
 		return nil, err
@@ -149,8 +150,8 @@ func (f *rowFinder) replacedBy(item ops.MergeBatch) (rows []store.Batch, _ error
 	return rows, nil
 }
 
-// seek moves the cursor to the first row that an item of a merge replaces. That row either follows the previous item's rows, or is the
-// partition's oldest row at some merge level. A row's merge level is the number of times that the row has been merged.
+// seek moves the cursor to the first row that an item of a merge replaces. The row either follows the previous item's rows, or is the
+// partition's oldest row at some merge level. A row's merge level is how often the row has been merged.
 func (f *rowFinder) seek(item ops.MergeBatch) (isFound bool, err error) {
 	isNext := func() bool { return f.cursor.Next() && f.cursor.Batch().ID == uint64(item.FirstBatchID) }
 	key := store.LogKey{Topic: item.TopicID, Partition: item.Partition}

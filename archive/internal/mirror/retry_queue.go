@@ -7,7 +7,7 @@ import (
 	"github.com/cpnode/cpnode/internal/walk"
 )
 
-// maxRetriedLosses limits how many lost objects are remembered and retried before the next sweep, which retries all of them.
+// maxRetriedLosses limits how many lost objects are remembered and retried before the next sweep, which retries all lost objects.
 const maxRetriedLosses = 1000
 
 // losses lists what a transfer could not copy.
@@ -20,8 +20,8 @@ type losses struct {
 
 func (l *losses) isEmpty() bool { return l.count == 0 && len(l.partial) == 0 }
 
-// retryQueue holds losses to retry, because they may be temporary: a 404 may have been false, an encryption key may become available
-// again, and an object may leave its archive storage class.
+// retryQueue holds losses to retry, because they may be temporary: a 404 may have been false, an encryption key may become available again,
+// and an object may leave an archive storage class.
 type retryQueue struct {
 	losses
 	// pause doubles with each attempt, so that a real loss costs few requests.
@@ -41,8 +41,8 @@ func (l *retryQueue) add(more losses) {
 	l.triedAt = time.Now()
 }
 
-// retryLosses tries again to copy the objects that the source could not serve earlier. It stops retrying once the pause would reach
-// the interval between sweeps, because sweeps retry the objects too.
+// retryLosses tries again to copy the objects that the source could not serve earlier. The pause between retries doubles. Retries end once
+// the pause would reach the interval between sweeps, because sweeps retry the objects too.
 func (m *mirror) retryLosses(ctx context.Context) error {
 	l := &m.retryQueue
 	pause := max(l.pause, m.reviewInterval())
@@ -50,9 +50,9 @@ func (m *mirror) retryLosses(ctx context.Context) error {
 		return nil
 	}
 	t := m.newTransfer(ctx, walk.NewListing())
-	// A corrupt data object that was copied despite its corruption is already in the target, and is not downloaded again.
+	// A data object copied despite being corrupt is already in the target, and is not downloaded again.
 	for _, n := range l.needs {
-		// Skip table metadata files and manifests if incompletely read table versions are retried below, because walking those versions
+		// Skip table metadata files and manifests if incompletely read table versions are retried below, because walking the versions
 		// visits these files.
 		isReachedByVersion := n.ListsFiles() && len(l.partial) > 0
 		if !isReachedByVersion {

@@ -20,13 +20,13 @@ const (
 	spoolPrefix   = "object-"
 )
 
-// scratchDir is the temporary directory of one mirror. Its lock shows other mirrors that the directory is in use.
+// scratchDir is the temporary directory of one mirror. The lock shows other mirrors that the directory is in use.
 type scratchDir struct {
 	path string
 	lock *datadir.Lock
 }
 
-// newScratchDir creates and locks a scratch directory in parent. It also removes the directories that killed mirrors have left there.
+// newScratchDir creates and locks a scratch directory in parent. The directories left there by killed mirrors are removed.
 func newScratchDir(parent string) (*scratchDir, error) {
 	path, err := os.MkdirTemp(parent, scratchPrefix)
 	if err != nil {
@@ -70,8 +70,9 @@ func isForeign(f fs.DirEntry) bool {
 	return f.IsDir() || !isKnown
 }
 
-// removeIfAbandoned removes a scratch directory that no mirror has locked. It keeps an empty directory, whose mirror may be about to
-// lock it. It also keeps a directory with foreign files, because a user may have given such a name to any directory, even to the copy.
+// removeIfAbandoned removes a scratch directory that no mirror has locked. An empty directory is kept, because a starting mirror may be
+// about to take the lock. A directory with files that no mirror creates is kept too, because a user may have given a scratch directory's
+// name to any directory, even to the copy.
 func removeIfAbandoned(path string) {
 	if files, _ := os.ReadDir(path); len(files) == 0 || slices.ContainsFunc(files, isForeign) {
 		return
@@ -88,7 +89,7 @@ func (d *scratchDir) remove() {
 
 func (d *scratchDir) file(name string) string { return filepath.Join(d.path, name) }
 
-// spool returns an unlinked temporary file, which disappears when it is closed.
+// spool returns an unlinked temporary file, which disappears when closed.
 func (d *scratchDir) spool() (*os.File, error) {
 	f, err := os.CreateTemp(d.path, spoolPrefix)
 	if err != nil {

@@ -12,7 +12,7 @@ import (
 
 // upstream is the mirror's view of the source's archive. A poll lists only the newest segments, and a review lists the whole archive.
 type upstream struct {
-	// owner is the newest claim whose archive can be restored, and listed is the catalog of that archive.
+	// owner is the newest claim whose archive can be restored, and listed is the archive's catalog.
 	owner  layout.Owner
 	listed *layout.Catalog
 	// earlierBase is the index of the source's newest base as of the previous review.
@@ -26,8 +26,8 @@ type upstream struct {
 
 func (m *mirror) reviewInterval() time.Duration { return 10 * m.Interval }
 
-// pollSource updates the listing of the source, with a full review if one is due or the mirror is behind. Otherwise it lists only the new
-// segments.
+// pollSource updates the listing of the source, with a full review if a review is due or the mirror is behind. Otherwise only the new
+// segments are listed.
 func (m *mirror) pollSource(ctx context.Context) (err error) {
 	began := time.Now()
 	hasIntervalPassed := time.Since(m.upstream.reviewedAt) >= m.reviewInterval()
@@ -74,8 +74,9 @@ func (m *mirror) review(ctx context.Context) error {
 
 const useAnotherTarget = "the copy is unchanged; to mirror the source as it is now, use an empty prefix"
 
-// choose selects the archive of the newest owner that has a complete base. It stops the mirror if the operator has abandoned that archive
-// or a newer archive, or if such an archive is forked, which means that two copies of the cluster have run.
+// choose selects the archive of the newest owner with a complete base, and records the choice in m.upstream. The mirror stops if the
+// operator has abandoned the selected archive or a newer archive, or if such an archive is forked, which means that two copies of the
+// cluster have run.
 func (m *mirror) choose(ctx context.Context, owners []layout.Owner) error {
 	for _, o := range slices.Backward(owners) {
 		c, err := m.source.Catalog(ctx, o.ClusterID)
@@ -88,6 +89,7 @@ func (m *mirror) choose(ctx context.Context, owners []layout.Owner) error {
 			return stop("two copies of the data directories of cluster %s have run: "+
 				"resolve the fork, and then use an empty prefix", o.ClusterID)
 		case len(c.CompleteBases()) > 0:
+			// Remember the newest base of the previous review, for isLeftBehind.
 			if m.upstream.listed != nil {
 				m.upstream.earlierBase = m.upstream.newestBase().Index
 			}
@@ -105,8 +107,8 @@ func (u *upstream) newestBase() layout.Base {
 }
 
 // isLeftBehind reports whether no chain of segments leads from the copy to the source's newest state. A base is often uploaded just before
-// the segment with the base's last entry, so a base beyond the copy counts only if the previous review had already seen such a base, or if
-// the floor has passed the copy.
+// the segment with the base's last entry, so a base beyond the copy counts only if the previous review had already seen such a base
+// (earlierBase), or if the floor has passed the copy.
 func (m *mirror) isLeftBehind() bool {
 	u := &m.upstream
 	last := m.scratch.Last
@@ -118,8 +120,8 @@ func (m *mirror) isLeftBehind() bool {
 	return hasNoSegments && hasLaterBase
 }
 
-// endsAt reports whether the source's archive ends exactly at the index last. It returns an error if the source has lost segments, so
-// that following segments cannot catch up.
+// endsAt reports whether the source's archive ends exactly at the index last. last is the copy's last log index. An error means that the
+// source has lost segments, so the mirror cannot catch up by copying segments.
 func (u *upstream) endsAt(last uint64) (bool, error) {
 	switch {
 	case u.listed.Tail() < last:
@@ -127,15 +129,15 @@ func (u *upstream) endsAt(last uint64) (bool, error) {
 	// More segments or a newer base remain to be copied.
 	case len(u.listed.Chain(last)) > 0 || u.newestBase().Index > last:
 		return false, nil
-	// SettledTail ignores segments that were uploaded ahead of an unfinished upload, so this gap is a real loss.
+	// SettledTail ignores segments uploaded ahead of an unfinished upload, so this gap is a real loss.
 	case u.listed.SettledTail() > last:
 		return false, fmt.Errorf("the source's archive is missing the segment after entry %d, and has no newer base yet", last)
 	}
 	return true, nil
 }
 
-// hasLeftWindow reports whether the cluster may have deleted objects of the state at an index. The check is reliable because the
-// cluster writes its floor before deleting.
+// hasLeftWindow reports whether the cluster may have deleted objects of the state at an index. The check is reliable because the cluster
+// writes the floor before deleting.
 func (m *sides) hasLeftWindow(ctx context.Context, cluster string, index uint64) (bool, error) {
 	c, err := m.source.Catalog(ctx, cluster)
 	return err == nil && (c.Abandoned || len(c.CompleteBases()) == 0 || c.Floor() > index), err

@@ -10,22 +10,22 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// If the source's archive has stalled, a mirror that has copied the whole archive is still not up to date. The mirror detects a stall
-// when brokers continue to write data objects. It cannot detect a stall in a cluster whose records all go through the Raft log.
+// If the source's archive has stalled, a mirror that has copied the whole archive is still not up to date. The mirror detects a stall when
+// brokers continue to write data objects. The mirror cannot detect a stall in a cluster whose records all go through the Raft log.
 
 const (
-	// The archive counts as stalled if a data object is more than maxArchiveDelay newer than the archive's last upload. That is twelve
+	// The archive counts as stalled if a data object is more than maxArchiveDelay newer than the archive's last upload. The limit is twelve
 	// times the default archive interval.
 	maxArchiveDelay = time.Minute
 	// stallKeys limits the listing to one page, which covers a few minutes of a busy broker's objects.
 	stallKeys = 1000
-	// recentFiles is how many of the newest files are searched for an object that a broker wrote.
+	// recentFiles is how many of the newest files are searched for an object written by a broker.
 	recentFiles = 100
 )
 
-// checkForStall sets upstream.hasStalled if the cluster still writes data objects, but has stopped uploading its archive. It lists the
-// data objects whose keys follow the newest produced object in the scratch state, and compares their upload times with the archive's last
-// upload. It makes no request while new segments keep arriving.
+// checkForStall sets upstream.hasStalled if the cluster still writes data objects, but has stopped uploading the archive. The check lists
+// the data objects whose keys follow the newest produced object in the scratch state, and compares their upload times with the archive's
+// last upload. No request is made while new segments keep arriving.
 func (m *mirror) checkForStall(ctx context.Context) error {
 	u := &m.upstream
 	archivedAt := u.newestBase().PutAt

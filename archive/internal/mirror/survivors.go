@@ -20,16 +20,16 @@ type survivors struct {
 	*sweeper
 	before time.Time
 	keys   *walk.Listing
-	// folders holds the directories of tables whose metadata cannot be read. It is unknown which of their files are needed.
+	// folders holds the directories of tables whose metadata cannot be read. Any file there may be needed.
 	folders map[string]bool
-	// floor is the index of the oldest state that is kept, and newest is the last state that was replayed.
+	// floor is the index of the oldest kept state, and newest is the last replayed state.
 	floor  uint64
 	newest *replay.Replayer
 }
 
 func (s *survivors) path() string { return s.dir.file(sweepFile) }
 
-// close closes the last replayed state, and deletes its file.
+// close closes the last replayed state, and deletes the state's file.
 func (s *survivors) close() {
 	if s.newest != nil {
 		_ = s.newest.State.Close() // the file is deleted next
@@ -38,8 +38,8 @@ func (s *survivors) close() {
 	_ = os.Remove(s.path()) // it may not exist
 }
 
-// collect replays every restorable state, starting at index in the first archive, and records the keys that those states need. It also
-// records in s.folders the tables whose metadata could not be read completely, so that the sweep keeps all their files.
+// collect replays every restorable state, starting at index in the first archive, and records the keys needed by those states. collect also
+// records in s.folders the directories of the tables whose metadata could not be read completely, so that the sweep keeps all their files.
 func (s *survivors) collect(ctx context.Context, archives []*layout.Catalog, index uint64) (err error) {
 	w := walk.New(ctx, s.tables, walk.Place{Objects: s.Target}, func(n walk.Need) { s.keys.Add(objectstore.Object{Key: n.Key}) })
 	for i := 0; i < len(archives) && err == nil; i++ {
@@ -72,7 +72,7 @@ func (s *survivors) addArchive(ctx context.Context, c *layout.Catalog, index uin
 		if s.newest, err = replay.Start(ctx, replay.Source{Objects: s.Target, ToIndex: max(index, r.First)}, c, s.path()); err != nil {
 			return err
 		}
-		// The first state that is kept becomes the copy's new floor. An index of 0 means that this archive gets no new floor.
+		// The first kept state becomes the copy's new floor. An index of 0 means that this archive gets no new floor.
 		if index > 0 && s.floor == 0 {
 			s.floor = s.newest.Point.Index
 		}
@@ -91,8 +91,9 @@ func (s *survivors) addArchive(ctx context.Context, c *layout.Catalog, index uin
 // isSuspect reports whether n is a metadata file, manifest list or manifest of a table whose metadata could not be read completely.
 func (s *survivors) isSuspect(n walk.Need) bool { return n.ListsFiles() && s.folders[n.Table.Folder] }
 
-// isGarbage reports whether the sweep may delete an object: the object is older than s.before, and no kept state needs it. Objects that
-// no broker, table or mirror wrote, such as a backup file or a cluster nested under the prefix, are never garbage.
+// isGarbage reports whether the sweep may delete an object: the object is older than s.before, and is not needed by any kept state.
+// s.before is the start of the window to keep. Objects that no broker, table or mirror wrote, such as a backup file or a cluster nested
+// under the prefix, are never garbage.
 func (s *survivors) isGarbage(o objectstore.Object) bool {
 	path, isOfTable := strings.CutPrefix(o.Key, walk.TablesPrefix)
 	folder, _, _ := strings.Cut(path, "/")

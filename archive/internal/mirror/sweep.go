@@ -21,7 +21,7 @@ type sweeper struct{ sides }
 // the window to keep, on the target's clock. An error that satisfies layout.IsLost means that the newest state cannot be restored.
 func (m *sweeper) sweep(ctx context.Context, before time.Time) error {
 	err := m.prune(ctx, before)
-	if layout.IsLost(err) { // it is unknown which objects the states after the corrupt part need
+	if layout.IsLost(err) { // the states after the corrupt part cannot be replayed, so their objects are unknown
 		damage := fmt.Errorf("nothing is deleted until a corrupt part of the archive has left the window: %s", err.Error())
 		return cmp.Or(m.repairOnly(ctx), damage)
 	}
@@ -39,12 +39,13 @@ func (m *sweeper) repairOnly(ctx context.Context) (err error) {
 	if s.newest, err = replay.Run(ctx, replay.Source{Objects: m.Target}, s.path()); err != nil {
 		return err
 	}
+	// ListsFiles selects the tables' metadata files and manifests, which are also read and verified.
 	return m.repair(ctx, s.newest, nil, walk.Need.ListsFiles)
 }
 
-// repair deletes garbage from the target, and copies the objects of the newest state that are missing there or have the wrong size. It
-// also reads the objects for which suspects returns true, and replaces corrupt objects. isGarbage selects the objects to delete, and may
-// be nil. It is not an error if the source has already deleted objects of that state.
+// repair deletes garbage from the target, and copies the objects of the newest state that are missing there or have the wrong size. The
+// objects for which suspects returns true, or all objects with Config.ReadData, are also read, and replaced if corrupt. isGarbage selects
+// the objects to delete, and may be nil. It is not an error if the source has already deleted objects of that state.
 func (m *sweeper) repair(
 	ctx context.Context, newest *replay.Replayer, isGarbage func(objectstore.Object) bool, suspects func(walk.Need) bool,
 ) error {
@@ -61,12 +62,12 @@ func (m *sweeper) repair(
 	return nil
 }
 
-// prune raises the copy's floor to the newest state that was uploaded to the copy before the given time, and deletes what no state from
-// that floor on needs. These decisions use only the copy. Afterwards, prune copies the objects that are missing for the newest state.
+// prune raises the copy's floor to the newest state uploaded to the copy before the given time, and deletes what no state from the new
+// floor on needs. These decisions use only the copy. Afterwards, prune copies the objects that are missing for the newest state.
 //
 // Invariant: before is a time on the target's clock, and precedes a moment at which the copy contained the source's whole archive. An
-// object is copied only after the source's archive refers to it. So an object that was uploaded earlier than that time belongs to a state
-// that this sweep sees, and not to a state that a mirror is about to publish.
+// object is copied only after the source's archive refers to the object. So an object uploaded earlier than the time before belongs to a
+// state that this sweep sees, and not to a state that a mirror is about to publish.
 func (m *sweeper) prune(ctx context.Context, before time.Time) error {
 	archives, err := m.listArchives(ctx)
 	if err != nil {
@@ -78,6 +79,7 @@ func (m *sweeper) prune(ctx context.Context, before time.Time) error {
 	if err := kept.collect(ctx, archives[oldest:], index); err != nil {
 		return err
 	}
+	// Delete nothing if no state was replayed, or if the newest archive has a gap, because the states beyond the gap need unknown objects.
 	if kept.newest == nil || archives[len(archives)-1].End() < archives[len(archives)-1].SettledTail() {
 		return errors.New("the copy's archive is missing a base or a segment")
 	}
@@ -91,14 +93,14 @@ func (m *sweeper) prune(ctx context.Context, before time.Time) error {
 	return m.repair(ctx, kept.newest, kept.isGarbage, kept.isSuspect)
 }
 
-// listArchives returns the non-empty archives in the copy, oldest first.
+// listArchives returns the non-empty archives in the copy, oldest first. There are several if the source cluster was restored.
 func (m *sweeper) listArchives(ctx context.Context) (archives []*layout.Catalog, _ error) {
 	owners, err := m.ownClaims(ctx)
 	if err != nil {
 		return nil, err
 	}
 	for i, o := range owners {
-		// A cluster may have several claims. List its archive once, under its newest claim.
+		// A cluster may have several claims. List the cluster's archive once, under the newest claim.
 		if slices.ContainsFunc(owners[i+1:], func(later layout.Owner) bool { return later.ClusterID == o.ClusterID }) {
 			continue
 		}
@@ -114,7 +116,7 @@ func (m *sweeper) listArchives(ctx context.Context) (archives []*layout.Catalog,
 }
 
 // findFloor returns the newest restorable state whose base or segment was uploaded to the copy before the given time, as a position in
-// archives and a log index. It returns zeros if there is no such state.
+// archives and a log index. Both are zero if there is no such state.
 func findFloor(archives []*layout.Catalog, before time.Time) (archive int, index uint64) {
 	for i, c := range slices.Backward(archives) {
 		ranges := c.Ranges()
@@ -138,7 +140,8 @@ func findFloor(archives []*layout.Catalog, before time.Time) (archive int, index
 }
 
 // raiseFloor writes the given floor to the last archive, and a floor beyond the end to each earlier archive, which makes the whole earlier
-// archive obsolete. It returns the keys of the bases, segments and floors that are now obsolete.
+// archive obsolete. The result lists the keys of the bases, segments and floors now obsolete. An error is returned if a restore from the
+// copy has ended a copied cluster.
 func (m *sweeper) raiseFloor(ctx context.Context, archives []*layout.Catalog, floor uint64) (obsolete []string, _ error) {
 	for i, c := range archives {
 		isLast := i == len(archives)-1
@@ -152,7 +155,7 @@ func (m *sweeper) raiseFloor(ctx context.Context, archives []*layout.Catalog, fl
 			}
 			c.Floors = append(c.Floors, index)
 		}
-		// A restore from the copy writes its claim and the marker that ends the copied cluster, and then reads the floor. This code writes
+		// A restore from the copy writes a claim and the marker that ends the copied cluster, and then reads the floor. This code writes
 		// the floor and then reads the marker. So either the restore sees this floor, or this sweep sees the marker before deleting
 		// anything.
 		if by, err := m.target.EndedBy(ctx, string(c.At)); by != "" || err != nil {

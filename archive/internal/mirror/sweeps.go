@@ -15,7 +15,7 @@ const (
 	sweepRetry = 30 * time.Minute
 )
 
-// sweeps schedules the sweeps. They run one at a time and in the background, because a sweep replays a whole window.
+// sweeps schedules the sweeps. Sweeps run one at a time and in the background, because a sweep replays a whole window.
 type sweeps struct {
 	dueAt    time.Time // when the next sweep is due; zero before the first sweep
 	isDueNow bool      // overrides dueAt, so that the next sweep starts as soon as possible
@@ -23,7 +23,7 @@ type sweeps struct {
 	done     chan error // nil unless a sweep was started and its result has not been collected
 }
 
-// sweepIfDue collects the result of a finished sweep, and starts a new sweep if one is due. before is the start of the window to keep.
+// sweepIfDue collects the result of a finished sweep, and starts the next sweep when due. before is the start of the window to keep.
 func (m *mirror) sweepIfDue(ctx context.Context, before time.Time) {
 	s := &m.sweeps
 	if len(s.done) > 0 {
@@ -48,13 +48,13 @@ func (m *mirror) sweepIfDue(ctx context.Context, before time.Time) {
 	done := make(chan error, 1)
 	s.done = done
 	ctx, s.end = context.WithCancel(ctx)
-	// The sweep runs concurrently with the mirror's steps, so it gets its own cache of mirrored claims.
+	// The sweep runs concurrently with the mirror's steps, and so needs a separate cache of mirrored claims.
 	apart := &sweeper{m.sides}
 	apart.mirrored = map[layout.Owner]bool{}
 	go func() { done <- apart.sweep(ctx, before) }()
 }
 
-// wait waits for the current sweep, if any, and returns its error.
+// wait waits for the current sweep, if any, and returns the sweep's error.
 func (s *sweeps) wait() error {
 	if s.done == nil {
 		return nil

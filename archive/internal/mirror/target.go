@@ -11,10 +11,10 @@ import (
 	"github.com/cpnode/cpnode/objectstore"
 )
 
-// checkTarget verifies that the mirror may write to the target, which must be empty or contain only claims that a mirror wrote. It returns
-// those claims.
+// checkTarget verifies that the mirror may write to the target, which must be empty or contain only claims written by a mirror. The result
+// is the target's claims.
 func (m *mirror) checkTarget(ctx context.Context) ([]layout.Owner, error) {
-	clear(m.mirrored) // a cluster that is moved to its copy overwrites the claim
+	clear(m.mirrored) // read the claims again: a cluster moved to the copy overwrites the mirrored claim
 	owners, err := m.ownClaims(ctx)
 	if err != nil || len(owners) > 0 {
 		return owners, err
@@ -33,6 +33,7 @@ func (m *mirror) checkTarget(ctx context.Context) ([]layout.Owner, error) {
 // checkCopy verifies that the copy's archive still reaches the scratch state. If the copy has lost a base or a segment, the mirror
 // falls behind, because later segments could not be restored.
 func (m *mirror) checkCopy(ctx context.Context) error {
+	// Otherwise, the scratch state is expected to be ahead of the copy.
 	if m.state != inStep || m.pending != nil {
 		return nil
 	}
@@ -44,7 +45,8 @@ func (m *mirror) checkCopy(ctx context.Context) error {
 	return m.fallBehind()
 }
 
-// ownClaims returns the target's claims. It returns ErrStopped if a cluster, rather than a mirror, wrote any of them.
+// ownClaims returns the target's claims. The error is ErrStopped if a cluster, rather than a mirror, wrote any claim. m.mirrored caches the
+// claims already verified.
 func (m *sides) ownClaims(ctx context.Context) ([]layout.Owner, error) {
 	owners, err := m.target.Owners(ctx)
 	if err != nil {
@@ -71,8 +73,8 @@ func errClaimed(by string) error {
 		"this is expected after a failover; otherwise check that source and target are not swapped, and use an empty prefix", by)
 }
 
-// anyKey returns the key of any object in the target, or "" if the target is empty. It ignores the empty objects that cloud consoles
-// create to represent directories.
+// anyKey returns the key of any object in the target, or "" if the target is empty. The empty objects that cloud consoles create to
+// represent directories are ignored.
 func (m *mirror) anyKey(ctx context.Context) (key string, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, layout.ListTimeout)
 	defer cancel()
@@ -105,8 +107,8 @@ func (m *mirror) copyClaim(ctx context.Context) error {
 	if err := m.target.PutJSON(ctx, own.Key(), claim); err != nil {
 		return err
 	}
-	// List the claims again, to detect a concurrent restore on the target. That restore may have listed the claims before this claim was
-	// written, so withdraw this claim rather than let it outrank the restore's claim.
+	// List the claims again, to detect a concurrent restore on the target. The restore may have listed the claims before this claim was
+	// written, so withdraw this claim, which could outrank the restore's claim.
 	owners, err = m.ownClaims(ctx)
 	if errors.Is(err, ErrStopped) {
 		return errors.Join(err, m.target.Delete(ctx, own.Key()))
@@ -124,7 +126,8 @@ func (m *mirror) copyClaim(ctx context.Context) error {
 	return nil
 }
 
-// publishBase uploads the scratch state to the copy as a base. The copy must already have all objects of that state.
+// publishBase uploads the scratch state to the copy as a base. The copy must already have all objects of the scratch state. The manifest,
+// which lists the cluster's nodes, comes from the source's newest base.
 func (m *mirror) publishBase(ctx context.Context) error {
 	at := m.upstream.listed.At
 	manifest, err := m.source.ReadManifest(ctx, at, m.upstream.newestBase())

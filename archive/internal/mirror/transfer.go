@@ -23,20 +23,20 @@ import (
 )
 
 const (
-	// An object is kept in a scratch file between its GET and its PUT, so that either request can be retried alone. Files are used
-	// because one stream carries less than 100 MB/s, so a fast copy has more large objects in flight than should be held in memory.
+	// An object is kept in a scratch file between the GET and the PUT, so that either request can be retried alone. Files are used because
+	// one stream carries less than 100 MB/s, so a fast copy has more large objects in flight than should be held in memory.
 	concurrentCopies = 128
 	spoolBytes       = 1 << 30
-	// checkingBytes limits the total size of the objects that are in memory for checksum verification.
+	// checkingBytes limits the total size of the objects held in memory for checksum verification.
 	checkingBytes = 128 << 20
 	// maxNamed is how many lost objects a transfer logs.
 	maxNamed = 10
 )
 
-// errOutdated means that the source has deleted objects of a state that has left its window.
+// errOutdated means that the source has deleted objects of a state that has left the source's window.
 var errOutdated = errors.New("the state has left the source's window")
 
-// transfer copies data objects and table files in parallel. It is a walk.Collector.
+// transfer copies data objects and table files in parallel. transfer implements walk.Collector.
 type transfer struct {
 	*sides
 	*walk.Walk
@@ -48,7 +48,7 @@ type transfer struct {
 	// limited.
 	present *walk.Listing
 	isBulk  bool
-	// suspects selects objects to verify in the target although they are present. It may be nil.
+	// suspects selects objects to verify in the target although they are present, and may be nil.
 	suspects func(walk.Need) bool
 
 	doneObjects, doneBytes, copied atomic.Int64
@@ -56,7 +56,7 @@ type transfer struct {
 	mu     sync.Mutex
 	nextAt time.Time // when the rate allows the next object
 	lost   losses
-	// inaccessible is the error for the first object in the copy that could not be verified because the target does not serve it.
+	// inaccessible is the error for the first object in the copy that the target refused to serve for verification.
 	inaccessible error
 }
 
@@ -82,15 +82,15 @@ func (t *transfer) add(n walk.Need) {
 	}
 }
 
-// copyIfMissing copies an object unless the target already has it, because a target with a retention policy allows only one upload per
-// key. The object may exist from an earlier attempt or another mirror, or because a rolled-back table refers to old files again.
+// copyIfMissing copies an object unless the target already has the object, because a target with a retention policy allows only one upload
+// per key. The object may exist from an earlier attempt or another mirror, or because a rolled-back table refers to old files again.
 func (t *transfer) copyIfMissing(n walk.Need) error {
 	// The progress counts only data objects.
 	if n.Table == nil {
 		defer t.doneObjects.Add(1)
 		defer t.doneBytes.Add(n.Size)
 	}
-	if t.isBulk { // the listing is recent, and copy tolerates an object that has appeared since
+	if t.isBulk { // the whole target was just listed, and copy tolerates an object that has appeared since
 		return t.copy(n, false)
 	}
 	isThere, err := t.isInTarget(n)
@@ -109,7 +109,8 @@ func (t *transfer) isInTarget(n walk.Need) (bool, error) {
 	return err == nil && n.HasSize(o.Size), err
 }
 
-// copyIfCorrupt verifies an object in the target, and copies the object again if it is missing or corrupt.
+// copyIfCorrupt verifies an object in the target, and copies a missing or corrupt object again. If the target refuses to serve the object,
+// the error is saved in t.inaccessible.
 func (t *transfer) copyIfCorrupt(n walk.Need) error {
 	copied := walk.Place{Objects: t.Target}
 	// Streaming is enough to verify an intact data object. Anything else is read into memory.
@@ -124,7 +125,7 @@ func (t *transfer) copyIfCorrupt(n walk.Need) error {
 	if err != nil || problem == (walk.Problem{}) {
 		return err
 	}
-	if problem.IsInaccessible() { // it may be intact, so it is not overwritten
+	if problem.IsInaccessible() { // the object may be intact, and is not overwritten
 		t.mu.Lock()
 		defer t.mu.Unlock()
 		t.inaccessible = cmp.Or(t.inaccessible, fmt.Errorf("in the copy, %s %s", n.Key, problem.Text))
@@ -144,10 +145,11 @@ func (t *transfer) withCheckMemory(size int64, do func() error) error {
 	return do()
 }
 
-// copy downloads an object from the source, verifies it, and uploads it to the target. An object that the source cannot serve is
-// recorded as lost, which is not an error. replaces means that the upload overwrites a corrupt object in the target.
+// copy downloads an object from the source into a scratch file, verifies the content, and uploads the file to the target. An object that
+// the source cannot serve is recorded as lost, which is not an error. replaces means that the upload overwrites a corrupt object in the
+// target.
 func (t *transfer) copy(n walk.Need, replaces bool) error {
-	// A size of 0 means that the size is unknown.
+	// A size of 0 means that the size is unknown. ListsFiles identifies a table's metadata files and manifests.
 	if n.Size == 0 && n.ListsFiles() {
 		return t.copyUnsized(n, replaces)
 	}
@@ -178,7 +180,7 @@ func (t *transfer) copy(n walk.Need, replaces bool) error {
 	}
 	defer spool.Close() //nolint:errcheck // it has no name, and is of no further use
 	err = from.Download(t.ctx, key, n.Size, spool, func() error { return t.check(n, spool) })
-	// Copy a corrupt data object anyway: its intact record batches are worth keeping, and each has its own checksum.
+	// Copy a corrupt data object anyway: the intact record batches are worth keeping, and each batch has a checksum.
 	isPartlyIntact := errors.Is(err, layout.ErrFailsOwnChecksum) && n.Table == nil && !replaces
 	if isPartlyIntact {
 		t.recordLost(n)
@@ -189,14 +191,15 @@ func (t *transfer) copy(n walk.Need, replaces bool) error {
 	if err := t.upload(n, spool, replaces); err != nil {
 		return err
 	}
+	// A later rebuild may read this object from the copy, and verifies the bytes with these checksums.
 	if t.Rebuild && !isPartlyIntact {
 		return t.checksums.record(n, spool)
 	}
 	return nil
 }
 
-// copyUnsized copies a table's metadata file or manifest list, whose size is unknown, through memory. Such a file is small, and looking
-// up its size would cost a round trip.
+// copyUnsized copies a table's metadata file or manifest list, whose size is unknown, through memory. Such a file is small, and looking up
+// the size would cost a round trip.
 func (t *transfer) copyUnsized(n walk.Need, replaces bool) error {
 	var content bytes.Buffer
 	problem, err := t.from.Read(t.ctx, t.tables, n, &content)
@@ -215,7 +218,7 @@ func (t *transfer) copyUnsized(n walk.Need, replaces bool) error {
 	return t.upload(n, bytes.NewReader(content.Bytes()), replaces)
 }
 
-// check verifies a downloaded object in its scratch file, and returns ErrFailsOwnChecksum if the object is corrupt.
+// check verifies a downloaded object in the scratch file, and returns ErrFailsOwnChecksum if the object is corrupt.
 func (t *transfer) check(n walk.Need, spool *os.File) error {
 	// Streaming is enough to verify an intact data object. Anything else is read into memory.
 	if walk.HasSoundRecords(n, io.NewSectionReader(spool, 0, n.Size)) {
@@ -233,8 +236,8 @@ func (t *transfer) check(n walk.Need, spool *os.File) error {
 	})
 }
 
-// upload writes an object to the target. Unless replaces is set, a rejection by a retention policy is not an error if the object is
-// already there.
+// upload writes an object to the target. replaces means that a corrupt object is overwritten. In any other upload, a rejection by a
+// retention policy is not an error if the object is already there.
 func (t *transfer) upload(n walk.Need, content io.ReaderAt, replaces bool) error {
 	err := t.target.Upload(t.ctx, n.Key, n.Size, content)
 	if walk.IsRetained(err) && !replaces {
@@ -251,7 +254,7 @@ func (t *transfer) upload(n walk.Need, content io.ReaderAt, replaces bool) error
 	return nil
 }
 
-// awaitRateLimit waits as long as necessary to keep a bulk transfer within Config.BytesPerSecond.
+// awaitRateLimit waits as long as necessary to keep a bulk transfer, which copies a whole state, within Config.BytesPerSecond.
 func (t *transfer) awaitRateLimit(size int64) error {
 	if !t.isBulk || t.BytesPerSecond == 0 {
 		return nil
@@ -263,7 +266,7 @@ func (t *transfer) awaitRateLimit(size int64) error {
 	return sleep.For(t.ctx, wait)
 }
 
-// skipIfLost records the object as lost if err means that the object is missing, corrupt or inaccessible. It returns any other error.
+// skipIfLost records the object as lost if err means that the object is missing, corrupt or inaccessible. Any other error is returned.
 func (t *transfer) skipIfLost(n walk.Need, err error) error {
 	isLost := layout.IsLost(err) || errors.Is(err, layout.ErrFailsOwnChecksum)
 	if !isLost && !errors.Is(err, layout.ErrInaccessible) {
@@ -303,9 +306,9 @@ func (t *transfer) wait() (losses, error) {
 	return t.lost, nil
 }
 
-// finish is like wait, for a transfer that copies a cluster's states from index on. Objects that are missing at the source count as
-// lost only if index is still in the source's window. Otherwise finish returns errOutdated. The same applies if a table's metadata file
-// or manifest is missing at the source, even if the copy has that file.
+// finish waits for a transfer that copies a cluster's states from index on, and logs and returns the losses. Objects missing at the source
+// count as lost only if index is still in the source's window. Otherwise finish returns errOutdated. The same applies if a table's metadata
+// file or manifest is missing at the source, even if the copy has that file.
 func (t *transfer) finish(cluster string, index uint64) (losses, error) {
 	lost, err := t.wait()
 	if err != nil || lost.isEmpty() {

@@ -24,14 +24,14 @@ type search struct {
 	lost    *store.File
 	sizes   map[xxh3.Uint128]int64 // the sizes of the objects in the store, by key hash
 
-	lastFile uint64   // the ID of the newest file that was checked against sizes
+	lastFile uint64   // the ID of the newest file checked against sizes
 	missing  []uint64 // a queue of files without an object; the state needs the first, and may no longer need the others
 	newest   uint64
 }
 
-// NewestComplete returns the newest index, between the floor and until, whose state has all of its objects, or 0 if there is none. lost
-// is the oldest file that the state at until needs and whose object is missing. An earlier state may need objects that have since been
-// replaced, so NewestComplete replays the entries at path, and checks each state against a single listing of the store.
+// NewestComplete returns the newest index, between the floor and until, whose state is complete, or 0 if there is none. lost is the oldest
+// file that the state at until needs and whose object is missing. An earlier state may need objects that have since been replaced, so
+// NewestComplete replays the log into a scratch state at path, and checks each state against a single listing of the store.
 func NewestComplete(
 	ctx context.Context, objects objectstore.Store, c *layout.Catalog, until uint64, lost *store.File, path string,
 ) (uint64, error) {
@@ -67,8 +67,8 @@ func (s *search) list(ctx context.Context) error {
 	})
 }
 
-// replay calls observe for every state from a base up to the index until. States after a missing or corrupt base or segment cannot be
-// restored, and are ignored.
+// replay checks every state from the base at the index base up to the index until for completeness, by calling observe. The scratch state
+// is written to path. States after a missing or corrupt base or segment cannot be restored, and are ignored.
 func (s *search) replay(ctx context.Context, base, until uint64, path string) error {
 	r, err := Open(ctx, Source{Objects: s.objects, ToIndex: base}, s.catalog, path)
 	if layout.IsLost(err) {
@@ -92,11 +92,12 @@ func (s *search) replay(ctx context.Context, base, until uint64, path string) er
 	return errors.Join(err, r.State.Close())
 }
 
-// observe updates the queue of missing files for one state, and records the state's index in s.newest if the state is complete. It relies
-// on two rules: file IDs ascend, and a file that the state has stopped needing is never needed again.
+// observe updates the queue of missing files for one state, and records the state's index in s.newest if the state is complete. s.missing
+// queues the IDs of the files without an object, and s.sizes is the listing of the store. observe relies on two rules: file IDs ascend, and
+// a file that the state has stopped needing is never needed again.
 func (s *search) observe(tx *store.ReadTx) error {
 	meta := tx.Meta()
-	// From the lost file's commit on, no state is complete.
+	// s.lost is a file known to have no object. From the commit of s.lost on, no state is complete, so errPassed ends the replay.
 	if meta.LastFileID >= s.lost.ID {
 		return errPassed
 	}
@@ -111,7 +112,7 @@ func (s *search) observe(tx *store.ReadTx) error {
 		return err
 	}
 	s.lastFile = meta.LastFileID
-	// Drop the missing files that this state no longer needs. If the state still needs one, the state is incomplete.
+	// Drop the missing files that this state no longer needs. If the state still needs a missing file, the state is incomplete.
 	for ; len(s.missing) > 0; s.missing = s.missing[1:] {
 		f, exists, err := tx.File(s.missing[0])
 		if err != nil || (exists && f.State == store.FileUploaded) {

@@ -1,9 +1,10 @@
-// Package replay rebuilds a state from an archive. It extracts a base, which is a backup of the whole state, and applies the following
-// segments of the Raft log. Each segment can record a digest, a checksum of the state, which the replay verifies.
+// Package replay rebuilds a state from an archive. A replay extracts a base, which is a backup of the whole state, and applies the
+// following segments of the Raft log. Each segment can record a digest, a checksum of the state, which the replay verifies.
 //
-// A state is the cluster's metadata at one log index, and a file is the state's entry for one data object. A [Source] selects the state
-// to rebuild. The catalog is the listing of one cluster's archive. The floor is the oldest index that may be restored: the archive's
-// owner, which is the cluster that writes the archive, may delete whatever only earlier states need.
+// A state is the cluster's metadata at one log index, and a file is the state's entry for one data object. A [Source] selects the state to
+// rebuild. The catalog is the listing of one cluster's archive. The floor is the oldest index that may be restored: the archive's owner,
+// the cluster writing the archive, may delete whatever only earlier states need. A state needs the object of each file that is uploaded and
+// not marked for deletion, and is complete if all those objects exist.
 package replay
 
 import (
@@ -43,12 +44,11 @@ type Point struct {
 	Digest    string
 	BaseIndex uint64
 	Segments  int // the number of segments applied to the base
-	// BeyondGap is the newest archived index if that index cannot be restored because the upload of an earlier segment has not
-	// completed. Otherwise it is 0.
+	// BeyondGap is the newest archived index if an unfinished upload of an earlier segment prevents restoring that index, and otherwise 0.
 	BeyondGap uint64
 }
 
-// ErrDigest means that a segment belongs to a different history than the replayed state. Its text begins the error message.
+// ErrDigest means that a segment belongs to a different history than the replayed state. The text begins the error message.
 var ErrDigest = errors.New("the replayed state has digest")
 
 // replayAttempts limits how often a replay restarts because the archive's owner has deleted objects that the replay needs.
@@ -78,7 +78,7 @@ func Run(ctx context.Context, from Source, path string) (*Replayer, error) {
 	}
 }
 
-// Catalog lists the archive of s.ClusterID or, if that is empty, of the newest owner that has a complete base. It returns
+// Catalog lists the archive of s.ClusterID or, if ClusterID is empty, of the newest owner with a complete base. The error is
 // layout.ErrNoArchive if there is no such archive, or if the operator has abandoned the archive.
 func (s Source) Catalog(ctx context.Context) (*layout.Catalog, error) {
 	b := layout.Bucket{Objects: s.Objects}
@@ -124,14 +124,14 @@ type Replayer struct {
 	Machine *fsm.FSM
 	Point   Point
 	Last    uint64 // the index of the last entry read; unlike the state's index, it counts Raft's internal entries
-	arrived bool   // the selected state is reached: the next entry comes after it
+	arrived bool   // the selected state is reached: the next entry is beyond that state
 
 	Manifest string // the key of the base's manifest
 
 	// Observe, if set, is called with the state after each batch of entries. Batches are cut so that Observe sees every object and
 	// every table version.
 	Observe func(*store.ReadTx) error
-	// BeforeMerge, if set, is called with the data of each merge-batches entry, and the state before that entry.
+	// BeforeMerge, if set, is called with the data of each merge-batches entry, and the state before the entry.
 	BeforeMerge func(_ *store.ReadTx, entry []byte) error
 	// observesEach makes every entry a separate batch, so that Observe sees every state.
 	observesEach bool
@@ -150,7 +150,8 @@ func Start(ctx context.Context, from Source, c *layout.Catalog, path string) (*R
 	return r, nil
 }
 
-// Open is like Start, but applies no segments. The resulting state is the newest base at or before the selected state.
+// Open extracts to path the newest base at or before the selected state, and opens the base with a state machine, ready to apply segments.
+// Unlike Start, Open applies no segments.
 func Open(ctx context.Context, from Source, c *layout.Catalog, path string) (*Replayer, error) {
 	r := &Replayer{from: from, Point: Point{ClusterID: string(c.At)}}
 	if err := r.extract(ctx, c, path); err != nil {
@@ -169,7 +170,7 @@ func Open(ctx context.Context, from Source, c *layout.Catalog, path string) (*Re
 	return r, nil
 }
 
-// extract writes to path the newest base at or before the selected state. If that base is corrupt, extract tries older bases.
+// extract writes to path the newest base at or before the selected state. If the base is corrupt, extract tries older bases.
 func (r *Replayer) extract(ctx context.Context, c *layout.Catalog, path string) error {
 	var corruption error
 	for _, b := range slices.Backward(c.CompleteBases()) {
@@ -203,8 +204,8 @@ func (r *Replayer) Continue(ctx context.Context, from Source, c *layout.Catalog)
 	return r.Advance(ctx, c)
 }
 
-// Advance applies the segments that follow the current state, up to the selected state. It returns an error if the selected state was
-// not reached, or is below the floor.
+// Advance applies the segments after the current state, up to the selected state. An error is returned if the selected state was not
+// reached, or is below the floor.
 func (r *Replayer) Advance(ctx context.Context, c *layout.Catalog) error {
 	r.Point.BeyondGap = 0
 	err := r.applyChain(ctx, c)
@@ -224,6 +225,7 @@ func (r *Replayer) Advance(ctx context.Context, c *layout.Catalog) error {
 	case r.Point.Index < c.Floor():
 		return fmt.Errorf("entry %d is below the floor, so its objects may be deleted; %s",
 			r.Point.Index, layout.DescribeRanges(c.Ranges()))
+	// The replay has stopped at an unfinished upload. Report the newest archived index, which cannot be restored.
 	case !done && r.Last < c.Tail():
 		r.Point.BeyondGap = c.Tail()
 	}
@@ -237,7 +239,8 @@ func without(c *layout.Catalog, index uint64) *layout.Catalog {
 	return &rest
 }
 
-// applyChain downloads and applies the segments after r.Last, up to the selected state or the first gap.
+// applyChain downloads and applies the segments after r.Last, the last log index read, up to the selected state or the first gap. r.arrived
+// is set once the selected state is reached.
 func (r *Replayer) applyChain(ctx context.Context, c *layout.Catalog) error {
 	chain := slices.DeleteFunc(c.Chain(r.Last), func(s layout.Segment) bool { return r.arrived || r.from.after(s.First, 0) })
 	objects := make([]layout.Wanted, len(chain))
@@ -261,8 +264,8 @@ func (r *Replayer) applyChain(ctx context.Context, c *layout.Catalog) error {
 // applyBatch is how many entries share a transaction, as on a node.
 const applyBatch = 256
 
-// ApplySegment verifies the content of a segment that continues the current state, and applies the entries after r.Last. It stops at the
-// selected state, and compares the state with the segment's digest.
+// ApplySegment verifies the content of a segment that continues the current state, and applies the entries after r.Last, the last log index
+// read. ApplySegment stops at the selected state, setting r.arrived, and compares the state with the segment's digest.
 func (r *Replayer) ApplySegment(at layout.Location, s layout.Segment, content []byte) error {
 	h, entries, err := layout.DecodeSegment(at, s, content)
 	if err != nil {
@@ -305,9 +308,9 @@ func (r *Replayer) ApplySegment(at layout.Location, s layout.Segment, content []
 	return r.notePoint()
 }
 
-// endsBatch reports whether Observe must see the state directly after an entry. That is necessary after a commit to an Iceberg table,
-// because the next commit overwrites the name of the table's metadata file. Data objects need no such care, because their files stay in
-// the state until the floor has passed them.
+// endsBatch reports whether Observe must see the state directly after an entry. With observesEach, Observe sees every state. Otherwise the
+// batch must end after a commit to an Iceberg table, because the next commit overwrites the name of the table's metadata file. Data objects
+// need no such care, because their files stay in the state until the floor has passed them.
 func (r *Replayer) endsBatch(entry *raft.Log) bool {
 	if r.Observe == nil || entry.Type != raft.LogCommand {
 		return false
@@ -318,7 +321,7 @@ func (r *Replayer) endsBatch(entry *raft.Log) bool {
 // opOf returns the operation of an entry, or "" if the entry has none.
 func opOf(entry *raft.Log) (op string) {
 	if entry.Type == raft.LogCommand {
-		op, _, _ = ops.Peek(entry.Data) // an entry that does not decode fails when it is applied
+		op, _, _ = ops.Peek(entry.Data) // applying an undecodable entry fails later
 	}
 	return op
 }
@@ -331,8 +334,8 @@ func (r *Replayer) showMerge(preceding []*raft.Log, merge *raft.Log) error {
 	return r.State.View(func(tx *store.ReadTx) error { return r.BeforeMerge(tx, merge.Data) })
 }
 
-// timeOf returns the time of an entry, or 0 if the replay does not select by time. Decoding errors are ignored here, because such an
-// entry fails when it is applied.
+// timeOf returns the time of an entry, or 0 if the replay does not select by time. Decoding errors are ignored here, because applying such
+// an entry fails.
 func (r *Replayer) timeOf(entry *raft.Log) (timeMs int64) {
 	if entry.Type == raft.LogCommand && !r.from.ToTime.IsZero() {
 		_, timeMs, _ = ops.Peek(entry.Data)
@@ -340,8 +343,8 @@ func (r *Replayer) timeOf(entry *raft.Log) (timeMs int64) {
 	return timeMs
 }
 
-// apply applies a batch of log entries to the state, and then calls Observe if it is set. It fails if the state has reached a feature
-// level that this release does not support.
+// apply applies a batch of log entries to the state, and then calls Observe, if set. apply fails if the state has reached a feature level
+// that this release does not support.
 func (r *Replayer) apply(batch []*raft.Log) error {
 	if len(batch) == 0 {
 		return nil

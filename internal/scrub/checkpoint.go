@@ -16,18 +16,18 @@ import (
 )
 
 const (
-	// checkpointsPrefix is the prefix of the checkpoints. It is under the archive's prefix, where no object counts as an orphan. The
-	// checkpoint is not part of the replicated state for two reasons: losing it only repeats some downloads, and its findings do not
-	// apply to a cluster that is restored in another bucket.
+	// checkpointsPrefix is the prefix of the checkpoints. The checkpoints are under the archive's prefix, where no object counts as an
+	// orphan. The checkpoint is not part of the replicated state for two reasons: losing the checkpoint only repeats some downloads, and
+	// the findings do not apply to a cluster that is restored in another bucket.
 	checkpointsPrefix = ops.ArchivePrefix + "scrub/"
-	// maxFindings and maxRepairs limit the entries of a checkpoint. maxCheckpointBytes is far more than those entries need.
+	// maxFindings and maxRepairs limit the entries of a checkpoint. maxCheckpointBytes is far more than the entries need.
 	maxFindings        = 100
 	maxRepairs         = 10
 	maxCheckpointBytes = 4 << 20
 	requestTimeout     = 30 * time.Second
 )
 
-// checkpoint is the saved state from which the next leader continues. Release 0.7.0 also reads and writes it, but without Repairs
+// checkpoint is the saved state from which the next leader continues. Release 0.7.0 also reads and writes checkpoints, but without Repairs
 // and Search.
 type checkpoint struct {
 	progress
@@ -42,7 +42,7 @@ type checkpoint struct {
 
 // progress is the position of the scrub.
 type progress struct {
-	// Slot is the number of completed slots, and DueAt is when the next slot is due. After is the last key that was read in that slot.
+	// Slot is the number of completed slots, and DueAt is when the next slot is due. After is the last key read in the current slot.
 	Slot  int64     `json:"slot"`
 	DueAt time.Time `json:"due_at"`
 	After string    `json:"after,omitzero"`
@@ -50,12 +50,12 @@ type progress struct {
 	RoundEndedAt time.Time `json:"round_ended_at,omitzero"`
 }
 
-// readCheckpoint downloads the cluster's checkpoint. It returns an empty checkpoint if the stored object is missing or corrupt.
+// readCheckpoint downloads the cluster's checkpoint. The result is an empty checkpoint if the stored object is missing or corrupt.
 func readCheckpoint(ctx context.Context, objects objectstore.Store, cluster string) (checkpoint, error) {
 	content, err := download(ctx, objects, checkpointsPrefix+cluster)
 	isGone := errors.Is(err, objectstore.ErrNotFound) || errors.Is(err, objectstore.ErrChecksum)
 	if err != nil && !isGone {
-		// A checkpoint that the store has corrupted must not block all repairs. The next change overwrites the checkpoint.
+		// A checkpoint corrupted by the store must not block all repairs. The next change overwrites the checkpoint.
 		isGone = walk.IsUnreadable(ctx, objects, checkpointsPrefix+cluster, err)
 	}
 	if err != nil && !isGone {

@@ -17,11 +17,11 @@ import (
 // copyCheckInterval is how often the leader checks a working mirror copy. A failing copy is checked every pruneInterval.
 const copyCheckInterval = 10 * time.Minute
 
-// ErrNotCopy means that a location is not a mirror's copy of the cluster, so an object's absence from that location proves nothing.
+// ErrNotCopy means that a location is not a mirror's copy of the cluster, so an object's absence there proves nothing.
 var ErrNotCopy = errors.New("the location is not a mirror's copy of this cluster")
 
 // CheckCopy verifies that a store is a mirror's copy of the cluster, by looking for the ownership claim that a mirror writes there for the
-// cluster. It returns ErrNotCopy if there is no such claim, and the store's error if a request fails.
+// cluster. The error is ErrNotCopy if there is no such claim, and the store's error if a request fails.
 func CheckCopy(ctx context.Context, copied objectstore.Store, clusterID string) error {
 	owners, err := archive.Owners(ctx, copied)
 	if err != nil {
@@ -68,8 +68,8 @@ func (r *Repairer) describeCopyProblem(ctx context.Context) string {
 }
 
 // LookUpCopy downloads an object from the mirror copy, and reports whether the copy has the object intact. Found means that the object is
-// intact or inaccessible there. Missing means that the object is missing or corrupt there, or that the state does not need it. If neither
-// is set, there is no copy, or the copy cannot be used. It is safe for concurrent use.
+// intact or inaccessible there. Missing means that the object is missing or corrupt there, or is not needed by the state. If neither is
+// set, there is no copy, or the copy cannot be used. LookUpCopy is safe for concurrent use.
 func (r *Repairer) LookUpCopy(ctx context.Context, key string) (*api.LookUpCopyResponse, error) {
 	response := &api.LookUpCopyResponse{HasCopy: r.Copy != nil}
 	if r.Copy == nil {
@@ -115,9 +115,9 @@ type copiedObject struct {
 
 // readCopy downloads a finding's object from the mirror copy, and verifies the content.
 //
-// Invariant: a repair uploads only bytes that have passed their own checksums. A repair replaces only an object that is missing, fails
-// its checksums, or cannot be downloaded because the store has corrupted it. The content of a key never changes, so a repair cannot
-// make anything worse.
+// Invariant: a repair uploads only bytes that have passed their own checksums. A repair replaces only an object that is missing, fails its
+// checksums, or cannot be downloaded because of corruption in the store. The content of a key never changes, so a repair cannot make
+// anything worse.
 func (c *Cluster) readCopy(ctx context.Context, copied walk.Place, f Finding) (copiedObject, error) {
 	var content bytes.Buffer
 	problem, err := copied.Read(ctx, c.Tables, f.Need(), &content)
@@ -133,7 +133,7 @@ func (c *Cluster) readCopy(ctx context.Context, copied walk.Place, f Finding) (c
 	return copiedObject{content: content.Bytes()}, nil
 }
 
-// replace uploads content from readCopy under the finding's key. It returns an obstacle if a retention policy forbids the upload.
+// replace uploads content from readCopy under the finding's key. An obstacle is returned if a retention policy forbids the upload.
 func replace(ctx context.Context, target walk.Place, f Finding, content []byte) (obstacle string, _ error) {
 	ctx, cancel := storestall.WithIdleTimeout(ctx, requestTimeout) // Ceph does not respond to any request for a corrupt object
 	defer cancel()

@@ -14,14 +14,14 @@ import (
 // maxRanges limits the offset ranges that a finding lists. An object may contain records of thousands of partitions.
 const maxRanges = 20
 
-// Finding describes a missing or corrupt object. It includes the size and file ID, which are needed to examine the object again.
+// Finding describes a missing or corrupt object. The size and file ID are needed to examine the object again.
 type Finding struct {
 	api.Damage
 	Size   int64  `json:"size"`
 	FileID uint64 `json:"file_id,omitzero"`
 }
 
-// NewFinding returns a finding that lists no records yet.
+// NewFinding returns a finding without records.
 func NewFinding(n walk.Need, problem walk.Problem) Finding {
 	f := Finding{api.Damage{ObjectKey: n.Key}, n.Size, n.FileID}
 	f.setProblem(problem)
@@ -37,23 +37,24 @@ func (f *Finding) setProblem(problem walk.Problem) {
 	f.Cause = string(problem.Cause)
 }
 
-// IsInaccessible reports whether the object may be intact although it cannot be read; see [walk.Problem.IsInaccessible]. The result is
-// true for every unreadable object that a release before 0.8.0 found.
+// IsInaccessible reports whether the object may be intact despite being unreadable; see [walk.Problem.IsInaccessible]. The result is true
+// for every unreadable object that a release before 0.8.0 found.
 func (f *Finding) IsInaccessible() bool {
 	return walk.Problem{Kind: walk.Kind(f.Kind), Cause: objectstore.Cause(f.Cause)}.IsInaccessible()
 }
 
-// Need converts the finding back to a walk.Need. Table is not set, because reading the object does not require it.
+// Need converts the finding back to a walk.Need. Table is not set, because reading the object does not require the table.
 func (f *Finding) Need() walk.Need {
 	return walk.Need{Key: f.ObjectKey, Size: f.Size, FileID: f.FileID}
 }
 
 // NameRecords sets f.Records to the offset ranges that cannot be read, given the object's rows and whatever bytes of the object could be
-// downloaded. It lists at most maxRanges ranges, and counts the others in f.MoreRanges. The ranges have topic IDs, but no topic names.
+// downloaded. At most maxRanges ranges are listed, and the others are counted in f.MoreRanges. The ranges have topic IDs, but no topic
+// names.
 func (f *Finding) NameRecords(rows []ops.BatchInFile, content []byte) {
 	f.Records = nil
 	f.MoreRanges = 0
-	if f.Kind == string(walk.Unreadable) { // brokers read whole rows and their neighbors, so a consumer may block at any row
+	if f.Kind == string(walk.Unreadable) { // list all rows: brokers read neighboring rows too, so any row may block a consumer
 		content = nil
 	}
 	for _, row := range rows {
@@ -68,7 +69,8 @@ func (f *Finding) NameRecords(rows []ops.BatchInFile, content []byte) {
 	}
 }
 
-// nameRecords sets f.Records to the lost offset ranges of a data object, including topic names. It does nothing for a table file.
+// nameRecords sets f.Records to the lost offset ranges of a data object, including topic names. content is whatever could be downloaded. A
+// table file is skipped.
 func (c *Cluster) nameRecords(ctx context.Context, f *Finding, content []byte) error {
 	if f.FileID == 0 {
 		return nil
@@ -81,15 +83,15 @@ func (c *Cluster) nameRecords(ctx context.Context, f *Finding, content []byte) e
 	return c.nameTopics(ctx, f.Records)
 }
 
-// salvaged holds the readable record batches of a row: front precedes the corrupt part, and back follows it. If the row is intact,
-// front holds the whole row.
+// salvaged holds the readable record batches of a row: front precedes the corrupt part, and back follows the corrupt part. If the row is
+// intact, front holds the whole row.
 type salvaged struct {
 	ops.BatchInFile
 	front, back recordbatch.Part
 }
 
-// salvage extracts the intact record batches of a row from the content of its object, which may be truncated or empty. It keeps the
-// batches before the first corrupt batch, and the batches after the corrupt part.
+// salvage extracts the intact record batches of a row from the object's content, which may be truncated or empty. The result has the
+// batches before the first corrupt batch (front), and the batches after the corrupt part (back).
 func salvage(row ops.BatchInFile, object []byte) salvaged {
 	offsets := row.LastOffset - row.BaseOffset + 1
 	if row.ByteOffset >= int64(len(object)) {

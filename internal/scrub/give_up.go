@@ -18,13 +18,13 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// Giving up an object (cpnode files give-up) moves its rows to a new object. The new object contains the intact record batches, and
-// replaces the lost batches with offset gaps like those that compaction leaves. Offsets, producers and transactions in the state do not
-// change. The old object is deleted like any other object that no row refers to.
+// Giving up an object (cpnode files give-up) moves the object's rows to a new object. The new object contains the intact record batches,
+// and replaces the lost batches with offset gaps like the gaps left by compaction. Offsets, producers and transactions in the state do not
+// change. The old object is deleted like any other object without rows.
 
 const (
-	// A row that was never merged cannot move while an inline row, whose records are stored in the state, precedes it. The gatherer's next
-	// cycle flushes the inline row to an object, so the move is retried.
+	// An unmerged row cannot move while preceded by an inline row, whose records are stored in the state. The gatherer's next cycle flushes
+	// the inline row to an object, so the move is retried.
 	moveAttempts = 30
 	movePause    = 500 * time.Millisecond
 )
@@ -45,14 +45,14 @@ type GiveUp struct {
 	ClusterID string
 	// Stranded lists the objects that, according to the cluster status, exist only in another store, such as a replica.
 	Stranded []api.StrandedObjects
-	// ExpectsCopy means that the command is configured with a mirror copy for repairs. A leader that has no copy then cannot confirm
-	// that records are lost.
+	// ExpectsCopy means that the command is configured with a mirror copy for repairs. A leader without a copy then cannot confirm that
+	// records are lost.
 	ExpectsCopy bool
 	// Force discards records even if they may be recoverable. See RecoverableError.
 	Force bool
 }
 
-// Loss is the plan for giving up one object. Unlike a plain Finding, it lists all lost offset ranges.
+// Loss is the plan for giving up one object. Unlike a plain Finding, a Loss lists all lost offset ranges.
 type Loss struct {
 	Finding
 	// Compacted lists the affected topics that are compacted. In such a topic, a key may revert to an older value.
@@ -61,8 +61,8 @@ type Loss struct {
 	Overridden string `json:"overridden,omitzero"`
 }
 
-// Plan reads a finding's object again, and returns the records that Run would discard. It returns nil if the object is now intact, or
-// is no longer needed.
+// Plan reads a finding's object again, and returns the records that Run would discard. The result is nil if the object is now intact, or is
+// no longer needed.
 func (g *GiveUp) Plan(ctx context.Context, f Finding) (*Loss, error) {
 	rows, isIntact, err := g.readRows(ctx, &f)
 	if err != nil || isIntact {
@@ -91,8 +91,8 @@ func (g *GiveUp) Plan(ctx context.Context, f Finding) (*Loss, error) {
 	return loss, err
 }
 
-// readRows downloads an object, checks that its records may be discarded, and returns the readable parts of each row. isIntact is
-// true if there is nothing to discard: the object is intact, or the state no longer needs it.
+// readRows downloads an object, checks that the records may be discarded, and returns the readable parts of each row. isIntact is true if
+// there is nothing to discard: the object is intact, or is no longer needed.
 func (g *GiveUp) readRows(ctx context.Context, f *Finding) (_ []salvaged, isIntact bool, _ error) {
 	if !ops.IsBrokerKey(f.ObjectKey) {
 		return nil, false, fmt.Errorf("%s was written by another program, so its records cannot be given up", f.ObjectKey)
@@ -110,7 +110,7 @@ func (g *GiveUp) readRows(ctx context.Context, f *Finding) (_ []salvaged, isInta
 	if err != nil {
 		return nil, false, err
 	}
-	// A file without rows is normally no longer needed. If it is still needed, the error lists the possible reasons.
+	// A file without rows is normally no longer needed. Otherwise, the error lists the possible reasons.
 	if len(rows) == 0 {
 		isNeeded, err := g.needsObject(ctx, f.FileID)
 		if isNeeded {
@@ -125,9 +125,9 @@ func (g *GiveUp) readRows(ctx context.Context, f *Finding) (_ []salvaged, isInta
 	return left, false, nil
 }
 
-// Run discards the lost records that the plan lists, and no others. It moves the object's rows to a new object that has offset gaps in
-// place of the lost records, and retries the rows that cannot move yet. isGivenUp reports whether any row has moved, and is false if the
-// object turns out to be intact.
+// Run discards the lost records that the plan lists, and no others. Run moves the object's rows to a new object with offset gaps in place
+// of the lost records, and retries the rows that cannot move yet. isGivenUp reports whether any row has moved, and is false if the object
+// turns out to be intact.
 func (g *GiveUp) Run(ctx context.Context, loss *Loss) (isGivenUp bool, _ error) {
 	for range moveAttempts {
 		rows, isIntact, err := g.readRows(ctx, new(loss.Finding))
@@ -142,7 +142,8 @@ func (g *GiveUp) Run(ctx context.Context, loss *Loss) (isGivenUp bool, _ error) 
 		if err != nil || moved == len(rows) {
 			return isGivenUp, err
 		}
-		// A row cannot move while earlier records are still stored inline in the state. The gatherer flushes those records to an object.
+		// A row cannot move while earlier records are still stored inline in the state. The gatherer flushes the inline records to an
+		// object.
 		_, _ = g.Mover.RunWorker(ctx, &api.RunWorkerRequest{Worker: "gatherer"}) // on an error, the next regular cycle flushes
 		if err := sleep.For(ctx, movePause); err != nil {
 			return isGivenUp, err
@@ -152,7 +153,7 @@ func (g *GiveUp) Run(ctx context.Context, loss *Loss) (isGivenUp bool, _ error) 
 		loss.ObjectKey)
 }
 
-// covers reports whether the plan covers all lost offsets of a row.
+// covers reports whether the plan, which the operator has confirmed, includes all lost offsets of a row.
 func (l *Loss) covers(row salvaged) bool {
 	lost, hasLoss := row.lost()
 	return !hasLoss || slices.ContainsFunc(l.Records, func(r api.RecordRange) bool {
@@ -161,8 +162,8 @@ func (l *Loss) covers(row salvaged) bool {
 	})
 }
 
-// move uploads a new object with the rows' intact batches and gaps, and asks the control plane to move the rows there. It returns the
-// number of rows that moved. If no row moved, the state never refers to the new object, and the leader deletes it as an orphan.
+// move uploads a new object with the rows' intact batches and gaps, and asks the control plane to move the rows there. The result is the
+// number of moved rows. If no row moved, the state never refers to the new object, which the leader deletes as an orphan.
 func (g *GiveUp) move(ctx context.Context, loss *Loss, rows []salvaged) (moved int, _ error) {
 	// The key has the form of a broker's merged object (ops.IsBrokerKey), with a random process ID and the sequence number 1.
 	var process [8]byte
@@ -204,8 +205,8 @@ func (g *GiveUp) fillHole(ctx context.Context, row salvaged, key string) ([]byte
 	if first > last {
 		return row.front.Batches, nil
 	}
-	// An object from the write path, which a broker uploaded for Produce requests, contains no transaction markers, and none of its rows
-	// spans the start of a leader epoch. Only for other objects does fill need the partition's aborted transactions and leader epochs.
+	// An object from the write path, which a broker uploaded for Produce requests, contains no transaction markers, and no row there spans
+	// the start of a leader epoch. Only for other objects does fill need the partition's aborted transactions and leader epochs.
 	log := &ops.FoundBatches{}
 	if lost, hasLoss := row.lost(); hasLoss && !isFromWritePath(key) {
 		var err error
@@ -220,7 +221,9 @@ func (g *GiveUp) fillHole(ctx context.Context, row salvaged, key string) ([]byte
 // isFromWritePath reports whether a key belongs to an object from the write path. Other keys have an extra directory, such as "merged".
 func isFromWritePath(key string) bool { return strings.Count(key, "/") == 2 }
 
-// describeLog returns the aborted transactions that overlap the range r, which is within one row, and the partition's leader epochs.
+// describeLog returns the aborted transactions that overlap the range r, which is within one row, and the partition's leader epochs. The
+// replacement for lost records must preserve both. An open transaction before the end of r is an error, because the transaction may still
+// abort.
 func (g *GiveUp) describeLog(ctx context.Context, r api.RecordRange) (*ops.FoundBatches, error) {
 	found, err := g.Mover.FindBatches(ctx, &ops.FindBatchesRequest{
 		Requests:      []ops.FindBatches{{TopicID: r.TopicID, Partition: r.Partition, StartingOffset: r.FirstOffset}},
@@ -243,9 +246,9 @@ func (g *GiveUp) describeLog(ctx context.Context, r api.RecordRange) (*ops.Found
 
 // fill returns record batches that cover the offsets from first to last, and contain no data records.
 //
-// A consumer skips a producer's records from the start of an aborted transaction until the abort marker. Without the marker, the
-// consumer would also skip the producer's later transactions, so fill writes each abort marker again. No batch spans the start of a
-// leader epoch, because a consumer would otherwise infer a log truncation.
+// A consumer skips a producer's records from the start of an aborted transaction until the abort marker. Without the marker, the consumer
+// would also skip the producer's later transactions, so fill writes each abort marker again. log supplies the aborted transactions and the
+// leader epochs. No batch spans the start of a leader epoch, because a consumer would otherwise infer a log truncation.
 func fill(first, last int64, log *ops.FoundBatches) (batches []byte) {
 	abortedBy := map[int64]int64{} // maps the offset of an abort marker to the producer ID
 	// A cut is an offset at which a new record batch must begin.

@@ -13,10 +13,10 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// RecoverableError means that the records of an object may still exist. [GiveUp.Force] overrides it.
+// RecoverableError means that the records of an object may still exist. [GiveUp.Force] overrides this error.
 type RecoverableError struct {
 	ObjectKey string `json:"object_key"`
-	// Reason completes a sentence that begins with the key, and includes the remedy.
+	// Reason completes a sentence beginning with the key, and includes the remedy.
 	Reason string `json:"reason"`
 }
 
@@ -73,8 +73,8 @@ func (g *GiveUp) confirmMissing(ctx context.Context, key string) error {
 	return err
 }
 
-// findInCopy returns a reason not to discard the records if the mirror copy has, or may have, the object, and otherwise "". It queries the
-// leader, because the command usually has no credentials for the copy.
+// findInCopy returns a reason not to discard the records if the mirror copy has, or may have, the object, and otherwise "". The leader is
+// queried, because the command usually has no credentials for the copy.
 func (g *GiveUp) findInCopy(ctx context.Context, f *Finding) (reason string, _ error) {
 	copied, err := g.Mover.LookUpCopy(ctx, &api.LookUpCopyRequest{ObjectKey: f.ObjectKey})
 	if ops.HasCode(err, ops.UnknownOperation) { // a leader before release 0.8.0 has no copy
@@ -95,8 +95,8 @@ func (g *GiveUp) findInCopy(ctx context.Context, f *Finding) (reason string, _ e
 	return "is intact in the copy of repair.copy.url; run cpnode archive repair with that copy", nil
 }
 
-// findInReplica returns a reason not to discard the records if the cluster status lists the object as stored in another store, such as a
-// replica of the bucket.
+// findInReplica returns a reason not to discard the records if the cluster status (g.Stranded) lists the object as stored in another store,
+// such as a replica of the bucket.
 func (g *GiveUp) findInReplica(_ context.Context, f *Finding) (reason string, _ error) {
 	at := slices.IndexFunc(g.Stranded, func(s api.StrandedObjects) bool { return slices.Contains(s.Keys, f.ObjectKey) })
 	if at < 0 {
@@ -125,7 +125,7 @@ func (g *GiveUp) findEarlierVersion(ctx context.Context, f *Finding) (reason str
 }
 
 // findInStore returns a reason not to discard the records for every unreadable object, because the store may still heal the object from
-// its own redundancy.
+// redundant data.
 func findInStore(_ context.Context, f *Finding) (reason string, _ error) {
 	if f.Kind != string(walk.Unreadable) {
 		return "", nil

@@ -20,7 +20,7 @@ const (
 // list is the leader's in-memory copy of the checkpoint. The repairer updates the findings, and the scrubber updates the progress. A
 // list is safe for concurrent use.
 type list struct {
-	// mu guards the fields below. It is not held during a request to the object store.
+	// mu guards the fields below. The lock is not held during a request to the object store.
 	mu sync.Mutex
 	// The checkpoint's slices are replaced and never modified, so a snapshot needs no deep copy.
 	checkpoint checkpoint
@@ -36,7 +36,7 @@ func (l *list) snapshot() checkpoint {
 	return l.checkpoint
 }
 
-// forget empties the list and marks it as not loaded, because another leader will change the stored checkpoint.
+// forget empties the list and clears isLoaded, because another leader will change the stored checkpoint.
 func (l *list) forget() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -77,7 +77,8 @@ func indexOf(findings []Finding, key string) int {
 	return slices.IndexFunc(findings, func(f Finding) bool { return f.ObjectKey == key })
 }
 
-// set adds or replaces a finding. It reports false if the list is full.
+// set adds or replaces a finding. The result is false if the list is full. hasChanged, which makes a save of the checkpoint due, is set for
+// a new finding, or a different kind or cause.
 func (l *list) set(f Finding) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -14,10 +14,10 @@ import (
 
 const (
 	concurrentRepairs = 32
-	// repairingBytes limits the total size of the objects that are in memory between download and upload.
+	// repairingBytes limits the total size of the objects held in memory between download and upload.
 	repairingBytes = 512 << 20
-	// Findings are repaired in chunks of this size. Each chunk is first checked against the state, so that no object is restored long
-	// after the state stopped referring to it.
+	// Findings are repaired in chunks of this size. Each chunk is first checked against the state, so that no object is restored long after
+	// becoming unneeded.
 	repairChunkSize = 256
 	// maxNamed limits how many unrepaired objects are read again to list their lost records.
 	maxNamed = 100
@@ -44,8 +44,8 @@ func (o *Outcome) IsLostInBoth() bool {
 	return !o.IsInaccessible() && o.isLostInCopy
 }
 
-// Run surveys the cluster, repairs the findings, and lists the lost records of up to maxNamed objects that could not be repaired. After an
-// error, Run still returns the outcomes so far.
+// Run surveys the cluster, repairs the findings, and lists the lost records of up to maxNamed unrepaired objects. After an error, Run still
+// returns the outcomes so far.
 func (r *Repair) Run(ctx context.Context) ([]Outcome, error) {
 	outcomes, err := r.repairUncovered(ctx)
 	named := 0
@@ -58,8 +58,8 @@ func (r *Repair) Run(ctx context.Context) ([]Outcome, error) {
 	return outcomes, err
 }
 
-// repairUncovered runs the survey and repairs the findings. After restoring a table's metadata file or manifest, it surveys that table
-// again, because the lost file hid any problems of the files that it lists.
+// repairUncovered runs the survey and repairs the findings. After a table's metadata file or manifest is restored, the table is surveyed
+// again, because the restored file may list (uncover) further lost files.
 func (r *Repair) repairUncovered(ctx context.Context) (outcomes []Outcome, _ error) {
 	tried := map[string]bool{}
 	findings, err := r.Survey.Run(ctx)
@@ -119,7 +119,7 @@ func (r *Repair) repairAll(ctx context.Context, findings []Finding) (outcomes []
 	return outcomes, nil
 }
 
-// repair restores one object from the mirror copy. If that is impossible, the outcome has an Obstacle.
+// repair restores one object from the mirror copy. If the repair is impossible, the outcome has an Obstacle. A dry run only reads the copy.
 func (r *Repair) repair(ctx context.Context, f Finding) (Outcome, error) {
 	copied, err := r.readCopy(ctx, r.Copy, f)
 	f.Obstacle = copied.obstacle
@@ -129,7 +129,7 @@ func (r *Repair) repair(ctx context.Context, f Finding) (Outcome, error) {
 	return Outcome{Finding: f, IsRepaired: f.Obstacle == "", isLostInCopy: copied.isLost}, err
 }
 
-// readAndName downloads a data object, and sets f.Records to the lost offset ranges. It does nothing for a table file.
+// readAndName downloads a data object, and sets f.Records to the lost offset ranges. A table file is skipped.
 func (c *Cluster) readAndName(ctx context.Context, f *Finding) error {
 	if f.FileID == 0 {
 		return nil

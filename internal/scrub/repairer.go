@@ -20,8 +20,8 @@ import (
 const (
 	// pruneInterval is how often findings are removed from the list if their records have been deleted.
 	pruneInterval = time.Minute
-	// A listed object is reviewed, that is, examined again, after a pause that doubles from firstReview to lastReview. Pauses are
-	// longer for a large object, so that an unresolved finding causes downloads of only about reviewBytesPerSecond.
+	// A listed object is reviewed (examined again) after a pause doubling from firstReview to lastReview. Pauses are longer for a large
+	// object, so that an unresolved finding causes downloads of only about reviewBytesPerSecond.
 	firstReview, lastReview = 5 * time.Second, 5 * time.Minute
 	reviewBytesPerSecond    = 32 << 10
 	// maxAttempts limits how often a reported object is examined without a result, for example during an outage of the store.
@@ -30,8 +30,8 @@ const (
 	repairsShownFor = 7 * 24 * time.Hour
 )
 
-// errNotOwner stops the scrub in a cluster that does not own its prefix. The owner deletes objects that this cluster's state still
-// refers to, so missing objects are expected.
+// errNotOwner stops the scrub in a cluster that does not own the prefix. The owner deletes objects that this cluster's state still refers
+// to, so missing objects are expected.
 var errNotOwner = errors.New("this cluster does not own its object store prefix, so it does not scrub it")
 
 // RepairerConfig configures a Repairer.
@@ -45,9 +45,9 @@ type RepairerConfig struct {
 	// FindObject looks up an object in the state, even if the object is marked for deletion. isKnown is false once the object has been
 	// deleted.
 	FindObject func(ctx context.Context, key string) (_ walk.Need, isKnown bool, _ error)
-	// MayBeDeleted reports whether the file cleaner has deleted an object, or may be deleting it now.
+	// MayBeDeleted reports whether the file cleaner has deleted an object, or may be deleting the object now.
 	MayBeDeleted func(ctx context.Context, key string) (bool, error)
-	// OwnsPrefix reports whether the cluster owns its prefix in the object store. Otherwise the repairer does nothing.
+	// OwnsPrefix reports whether the cluster owns the prefix in the object store. Otherwise the repairer does nothing.
 	OwnsPrefix func() bool
 	// CheckStore returns an error while the configured store may not be the cluster's store. A missing object proves nothing then.
 	CheckStore func(context.Context) error
@@ -58,8 +58,8 @@ type RepairerConfig struct {
 	Deps               worker.Deps
 }
 
-// Repairer is the worker on the leader that maintains the list of missing and corrupt objects, and repairs them from a mirror copy. It
-// handles one object at a time.
+// Repairer is the worker on the leader that maintains the list of missing and corrupt objects, and repairs the objects from a mirror copy,
+// one at a time.
 type Repairer struct {
 	RepairerConfig
 	worker   *worker.Worker
@@ -68,7 +68,7 @@ type Repairer struct {
 	repaired prometheus.Counter
 
 	copyProblem atomic.Pointer[string]
-	// lookUps is a semaphore of size one, which LookUpCopy holds while it has an object in memory.
+	// lookUps is a semaphore of size one, which LookUpCopy holds while an object is in memory.
 	lookUps chan struct{}
 
 	// Only cycles use these fields, and cycles never overlap.
@@ -107,7 +107,8 @@ func (r *Repairer) Report(keys []string) {
 	}
 }
 
-// Run examines and repairs objects until ctx is canceled.
+// Run examines and repairs objects until ctx is canceled. Each cycle waits for a report or the next due task, and then performs one task
+// (step).
 func (r *Repairer) Run(ctx context.Context) {
 	r.reset(ctx)
 	defer r.reset(ctx)
@@ -128,8 +129,8 @@ func (r *Repairer) Run(ctx context.Context) {
 	})
 }
 
-// reset clears the in-memory state from this node's term as leader. It uses worker.Once so as not to overlap a call of RunOnce or an
-// examination for the scrub, even after ctx is canceled.
+// reset clears the in-memory state from this node's term as leader. worker.Once acts as a lock here, so reset never overlaps a call of
+// RunOnce or an examination for the scrub, even after ctx is canceled.
 func (r *Repairer) reset(ctx context.Context) {
 	_ = r.worker.Once(context.WithoutCancel(ctx), func(context.Context) error {
 		r.list.forget()
@@ -173,7 +174,7 @@ func (r *Repairer) RunOnce(ctx context.Context) (api.ObjectsStatus, error) {
 }
 
 // cycle loads the list if necessary, calls do, and then saves the list if a save is due. Cycles never overlap. cycle returns errNotOwner
-// unless the cluster owns its object store prefix.
+// unless the cluster owns the object store prefix.
 func (r *Repairer) cycle(ctx context.Context, do func() error) error {
 	if !r.OwnsPrefix() {
 		return errNotOwner
@@ -188,7 +189,7 @@ func (r *Repairer) cycle(ctx context.Context, do func() error) error {
 	})
 }
 
-// load reads the stored checkpoint, once per term of leadership. It returns an error if the cluster does not own the prefix, or if
+// load reads the stored checkpoint, once per term of leadership. An error is returned if the cluster does not own the prefix, or if
 // CheckStore finds that the configured store may not be the cluster's store.
 func (r *Repairer) load(ctx context.Context) error {
 	if !r.OwnsPrefix() {
@@ -200,7 +201,7 @@ func (r *Repairer) load(ctx context.Context) error {
 	return r.list.load(func() (checkpoint, error) { return readCheckpoint(ctx, r.Place.Objects, r.ClusterID()) })
 }
 
-// saveIfDue saves the checkpoint if a save is due. It only logs an error, so that repairs continue even if the store rejects the
+// saveIfDue saves the checkpoint if a save is due. An error is only logged, so that repairs continue even if the store rejects the
 // checkpoint.
 func (r *Repairer) saveIfDue(ctx context.Context) {
 	now := r.worker.Clock.Now()
@@ -268,7 +269,7 @@ func (r *Repairer) prune(ctx context.Context) error {
 }
 
 // examineReported examines an object that a broker could not read, and queues the object again after an error, for up to maxAttempts
-// attempts. An object that is already listed waits for its scheduled review instead, because a blocked consumer causes repeated reports.
+// attempts. An object already listed waits for the scheduled review instead, because a blocked consumer causes repeated reports.
 func (r *Repairer) examineReported(ctx context.Context, key string) error {
 	attempt := r.attempts[key] + 1
 	delete(r.attempts, key)
@@ -298,7 +299,7 @@ func (r *Repairer) findNeed(ctx context.Context, key string) (_ walk.Need, isNee
 	return n, isNeeded, err
 }
 
-// scheduleReview sets the time of a listed object's next examination. The pause doubles each time. Its upper limit is higher for a large
+// scheduleReview sets the time of a listed object's next examination. The pause doubles each time. The upper limit is higher for a large
 // object, to bound the rate of downloads.
 func (r *Repairer) scheduleReview(n walk.Need) {
 	if _, isListed := r.list.find(n.Key); !isListed {

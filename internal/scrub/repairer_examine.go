@@ -13,10 +13,10 @@ import (
 	"github.com/cpnode/cpnode/objectstore"
 )
 
-// examineBytesPerSecond limits the rate of examinations, and therefore of repairs. Each object counts as its size plus requestBytes.
+// examineBytesPerSecond limits the rate of examinations, and therefore of repairs. Each object counts as the size plus requestBytes.
 const examineBytesPerSecond = 32 << 20
 
-// errNotNeeded means that the state has stopped referring to an object while it was being repaired.
+// errNotNeeded means that the state has stopped referring to an object during the repair.
 var errNotNeeded = errors.New("the object is no longer needed")
 
 // examineForScrub examines, and if possible repairs, an object that the scrub could not verify. The call is synchronous, so the scrub
@@ -26,7 +26,7 @@ func (r *Repairer) examineForScrub(ctx context.Context, n walk.Need) error {
 	return r.cycle(ctx, func() error { return r.examine(ctx, n) })
 }
 
-// examine downloads an object, updates its entry in the list, and repairs the object if possible.
+// examine downloads an object, updates the object's entry in the list, and repairs the object from the mirror copy if possible.
 func (r *Repairer) examine(ctx context.Context, n walk.Need) error {
 	if err := r.awaitRateLimit(ctx, n); err != nil {
 		return err
@@ -71,7 +71,8 @@ func (r *Repairer) examine(ctx context.Context, n walk.Need) error {
 	return nil
 }
 
-// awaitRateLimit waits until the rate limit allows an examination, and then charges the object against the limit.
+// awaitRateLimit waits until the rate limit allows an examination, and then delays the next examination in proportion to the object's size
+// plus a fixed cost per request.
 func (r *Repairer) awaitRateLimit(ctx context.Context, n walk.Need) error {
 	if wait := r.worker.Clock.Until(r.nextExaminationAt); wait > 0 {
 		if err := sleep.By(ctx, r.worker.Clock, wait); err != nil {
@@ -82,7 +83,8 @@ func (r *Repairer) awaitRateLimit(ctx context.Context, n walk.Need) error {
 	return nil
 }
 
-// diagnose returns the finding for an object. If the object is intact or no longer needed, diagnose removes it from the list instead.
+// diagnose downloads an object, and returns a finding with the lost offset ranges. An object that is intact or no longer needed is removed
+// from the list instead, and isLost is false.
 func (r *Repairer) diagnose(ctx context.Context, n walk.Need) (_ Finding, isLost bool, _ error) {
 	var content bytes.Buffer
 	var problem walk.Problem
@@ -120,12 +122,12 @@ func (r *Repairer) checkNeeded(ctx context.Context, f Finding) error {
 	return err
 }
 
-// repair restores an object from the mirror copy, or returns the reason why that is impossible.
+// repair restores an object from the mirror copy, or returns the reason why the repair is impossible.
 //
 // Invariant: a repair never brings back an object that the cluster has deleted, because the object's records may have been erased. The
-// download from the copy can take minutes, so repair checks the state after the download. The upload can be delayed too, so repair
-// checks the state again afterwards, and deletes the object if the cluster deleted it meanwhile. If the leader fails between the upload
-// and that check, the object is an orphan, which the next leader deletes.
+// download from the copy can take minutes, so repair checks the state after the download. The upload can be delayed too, so repair checks
+// the state again afterwards, and deletes the object if the cluster has deleted the object meanwhile. If the leader fails between the
+// upload and the second check, the object is an orphan, which the next leader deletes.
 func (r *Repairer) repair(ctx context.Context, f Finding) (obstacle string, _ error) {
 	copied, err := r.readCopy(ctx, walk.Place{Objects: r.Copy}, f)
 	if copied.obstacle != "" || err != nil {
@@ -153,8 +155,8 @@ func (r *Repairer) repair(ctx context.Context, f Finding) (obstacle string, _ er
 	return "", err
 }
 
-// deleteIfDeleted undoes the repair of an object that is no longer needed, by deleting the object. A data object whose deletion is not
-// yet due is kept: earlier restore points refer to it, and the file cleaner deletes it later.
+// deleteIfDeleted undoes the repair of an object that is no longer needed, by deleting the object. A data object whose deletion is not yet
+// due is kept for the earlier restore points, and is deleted later by the file cleaner.
 func (r *Repairer) deleteIfDeleted(ctx context.Context, f Finding) error {
 	if f.FileID != 0 {
 		if mayBeDeleted, err := r.MayBeDeleted(ctx, f.ObjectKey); !mayBeDeleted || err != nil {

@@ -14,15 +14,15 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// Objects seldom go missing alone. A lifecycle rule deletes the oldest objects, and a mistaken command deletes the objects of some
-// period. Reads by consumers would reveal such objects one at a time, and would never reveal the objects that no consumer reads. So a
-// missing object starts a search, first among the objects that follow it in the state, and then among the oldest objects. The search
-// ends after a few pages without a missing object, so its cost is proportional to the loss. The search position is saved in the
-// checkpoint, so that the next leader can continue.
+// Objects seldom go missing alone. A lifecycle rule deletes the oldest objects, and a mistaken command deletes the objects of some period.
+// Reads by consumers would reveal such objects one at a time, and would never reveal the objects that no consumer reads. So a missing
+// object starts a search, first among the later objects in the state, and then among the oldest objects. The search ends after a few pages
+// without a missing object, so the cost is proportional to the loss. The search position is saved in the checkpoint, so that the next
+// leader can continue.
 
 const (
 	searchPage, concurrentSearchRequests = 100, 8
-	// intactPagesToEnd is the number of consecutive pages without a missing object that ends a scan. It exceeds the number of pages
+	// intactPagesToEnd is the number of consecutive pages without a missing object that ends a scan. The number exceeds the number of pages
 	// that a previous leader can have repaired since last saving the position.
 	intactPagesToEnd = 3
 	// searchPause is the minimum time between the end of a search and the start of the next.
@@ -31,8 +31,8 @@ const (
 
 // search is the state of the search for more missing objects.
 type search struct {
-	// cursors holds, for each remaining scan, the file ID after which the scan continues. The first cursor is the active one. The slice
-	// is empty while no search is in progress.
+	// cursors holds, for each remaining scan, the file ID after which the scan continues. The first cursor is active. The slice is empty
+	// while no search is in progress.
 	cursors     []uint64
 	intactPages int
 	endedAt     time.Time
@@ -56,13 +56,15 @@ func (r *Repairer) isSearching() bool {
 func (r *Repairer) beginSearch(missing walk.Need) {
 	s := &r.search
 	if !r.isSearching() && r.worker.Clock.Since(s.endedAt) >= searchPause {
+		// Each cursor is the file ID after which a scan begins.
 		s.cursors = []uint64{missing.FileID, 0}
 		r.list.setSearch(s.cursors)
 	}
 }
 
 // continueSearch looks up one page of the state's files in the store, and queues the missing objects for examination. The active scan ends
-// at the last file, after intactPagesToEnd consecutive pages without a missing object, or when the list has overflowed.
+// at the last file, after intactPagesToEnd consecutive pages without a missing object, or when the list has overflowed. s.cursors[0] is the
+// file ID after which the active scan continues.
 func (r *Repairer) continueSearch(ctx context.Context) error {
 	s := &r.search
 	r.list.setSearch(s.cursors)    // record the position before the page, because the queue is lost if the leader changes

@@ -17,12 +17,12 @@ import (
 const (
 	// maxPause bounds the time between two cycles, so that an idle scrub does not look stalled.
 	maxPause = 5 * time.Minute
-	// minLag is the smallest lag at which the scrub counts as behind. It is longer than a failover.
+	// minLag is the smallest lag at which the scrub counts as behind, and is longer than a failover.
 	minLag        = 10 * time.Minute
 	shownFindings = 3
 )
 
-// Scrubber reads every data object and table file once per period, one at a time. It passes any object that it cannot verify to a
+// Scrubber reads every data object and table file once per period, one at a time. Any object that fails verification is passed to a
 // Repairer.
 type Scrubber struct {
 	schedule
@@ -56,6 +56,7 @@ func NewScrubber(repairer *Repairer, period time.Duration) *Scrubber {
 
 // Run scrubs until ctx ends.
 func (s *Scrubber) Run(ctx context.Context) {
+	// Each step lists a slot or reads one object, and returns the pause before the next step.
 	s.worker.Repeat(ctx, func() (wait time.Duration, _ error) {
 		err := s.worker.Once(ctx, func(ctx context.Context) (err error) {
 			wait, err = s.step(ctx)
@@ -87,7 +88,7 @@ func (s *Scrubber) resume(stored progress, now time.Time) {
 	s.slot = nil
 }
 
-// step lists the objects of the current slot, or reads the next of those objects, or ends the slot. It returns the time until the next
+// step lists the objects of the current slot, or reads the slot's next object, or ends the slot. The result is the time until the next
 // step, which spreads the reads over the slot.
 func (s *Scrubber) step(ctx context.Context) (wait time.Duration, err error) {
 	if err := s.repairer.load(ctx); err != nil {
@@ -116,7 +117,7 @@ func (s *Scrubber) step(ctx context.Context) (wait time.Duration, err error) {
 	return s.timeFor(next, s.slot) - s.worker.Clock.Since(now), nil
 }
 
-// endSlot advances the progress to the next slot. After the last slot, it records when the pass over all objects ended.
+// endSlot advances the progress to the next slot. After the last slot, endSlot records when the pass over all objects ended.
 func (s *Scrubber) endSlot(now time.Time) {
 	p := s.progress
 	p.Slot++
@@ -128,8 +129,8 @@ func (s *Scrubber) endSlot(now time.Time) {
 	}
 }
 
-// examine verifies an object, and passes the object to the repairer if verification fails. It skips objects on the repairer's list,
-// which the repairer reviews anyway.
+// examine verifies an object, and passes the object to the repairer if verification fails. Objects on the repairer's list are skipped,
+// because the repairer reviews them anyway.
 func (s *Scrubber) examine(ctx context.Context, n walk.Need) error {
 	if _, isListed := s.repairer.list.find(n.Key); isListed {
 		return nil

@@ -12,9 +12,9 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// The scrub's period is divided into slots. Each data object and each table is permanently assigned to one slot, by a hash of its name.
-// So every object is read once per period, regardless of its age and of concurrent writes and deletions. Each slot has to list all
-// files in the state, which is why the number of slots is limited.
+// The scrub's period is divided into slots. Each data object and each table is permanently assigned to one slot, by a hash of the name. So
+// every object is read once per period, regardless of age and of concurrent writes and deletions. Each slot has to list all files in the
+// state, which is why the number of slots is limited.
 const (
 	maxSlots      = 256
 	minSlotLength = time.Second
@@ -32,8 +32,8 @@ type schedule struct {
 // confirmationTime is the time needed to confirm corruption, which takes several reads with pauses between them.
 const confirmationTime = 10 * time.Second
 
-// scheduleOf divides a period into slots. It reserves time so that corruption is reported within the period: the confirmation time, and
-// the length of one slot, because an object may be read early in its slot in one pass and late in the next.
+// scheduleOf divides a period into slots. Time is reserved so that corruption is reported within the period: the confirmation time, and the
+// length of one slot, because an object may be read early in the slot in one pass and late in the next.
 func scheduleOf(period time.Duration) schedule {
 	round := period - min(period/4, confirmationTime)
 	slots := min(max(int64(round/minSlotLength), 1), maxSlots)
@@ -43,8 +43,8 @@ func scheduleOf(period time.Duration) schedule {
 // slot holds the objects of the current slot that remain to be read, sorted by key.
 type slot struct {
 	needs []walk.Need
-	// weight is the total weight of the slot's objects, including those already read. Reads are spread over half of the slot's length,
-	// so a scrub that is behind reads at twice its average rate.
+	// weight is the total weight of the slot's objects, including the objects already read. Reads are spread over half of the slot's
+	// length, so a lagging scrub reads at twice the average rate.
 	weight int64
 }
 
@@ -56,8 +56,8 @@ func (s schedule) timeFor(n walk.Need, in *slot) time.Duration {
 }
 
 // listSlot returns the objects of the slot with the given number whose keys are greater than after. A data object is assigned to a slot by
-// the hash of its key, and a table's files by the hash of the table's directory. The slot's weight also counts the objects up to after, so
-// that a resumed slot keeps its pace.
+// the hash of the key, and a table's files by the hash of the table's directory. The slot's weight, which is the total size plus a fixed
+// cost per request, paces the reads. The weight also counts the objects up to after, so that a resumed slot keeps the same pace.
 func (c *Cluster) listSlot(ctx context.Context, s schedule, number int64, after string) (*slot, error) {
 	isInSlot := func(name string) bool { return int64(crc32.ChecksumIEEE([]byte(name)))%s.slots == number%s.slots }
 	var mu sync.Mutex

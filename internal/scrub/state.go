@@ -24,7 +24,7 @@ type Plane interface {
 	DescribeTopic(context.Context, *ops.DescribeTopicRequest, ...api.Option) (*ops.DescribeTopicResponse, error)
 }
 
-// Cluster gives access to a running cluster's state, and to the stores that hold its objects and tables.
+// Cluster gives access to a running cluster's state, and to the stores holding the cluster's objects and tables.
 type Cluster struct {
 	Plane  Plane
 	Place  walk.Place
@@ -33,8 +33,7 @@ type Cluster struct {
 	// omitsDroppedTables ignores tables in the trash. Dropping a table is the remedy for lost table files, so the drop must clear the
 	// alert.
 	omitsDroppedTables bool
-	// lastTable, if not nil, caches the files of the last table version that was walked on its own. Repairing one table file needs that
-	// list four times.
+	// lastTable, if not nil, caches the files of the last table version walked alone. Repairing one table file needs the list four times.
 	lastTable *atomic.Pointer[tableFiles]
 }
 
@@ -66,8 +65,9 @@ func (c *Cluster) eachObject(ctx context.Context, visit func(walk.Need) error) e
 	}
 }
 
-// listTables returns the tables that have files, with the fields that package walk needs to enumerate the files. It omits tables that are
-// being purged, and dropped tables if omitsDroppedTables is set. It fails if a table is in a separate store that is not configured.
+// listTables returns the tables that have files, with the fields that package walk needs to enumerate the files. Tables being purged are
+// omitted, and so are dropped tables if omitsDroppedTables is set. listTables fails if a table is in a separate store that is not
+// configured.
 func (c *Cluster) listTables(ctx context.Context) (all []*store.Table, _ error) {
 	listed, err := c.Plane.ListTables(ctx, &ops.ListTablesRequest{})
 	if ops.HasCode(err, ops.UnknownOperation, ops.UnsupportedFeatureLevel) { // such a cluster has no tables
@@ -132,7 +132,7 @@ func (c *Cluster) needsObject(ctx context.Context, id uint64) (bool, error) {
 	return page.Files[0].FileID == int64(id) && page.Files[0].State == store.FileUploaded.String(), nil
 }
 
-// filesOfTables returns the files of the current version of every Iceberg table that one of the findings belongs to.
+// filesOfTables returns the files of the current version of every Iceberg table with a finding.
 func (c *Cluster) filesOfTables(ctx context.Context, findings []Finding) (*walk.Listing, error) {
 	folders := map[string]bool{}
 	for _, f := range findings {

@@ -11,14 +11,14 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// Survey searches a running cluster for missing and corrupt objects. It lists the store, which reveals objects that are missing,
-// truncated or in an archive storage class. It also downloads the objects on the leader's list, and the files of tables that the
+// Survey searches a running cluster for missing and corrupt objects. The survey lists the store, which reveals objects that are missing,
+// truncated or in an archive storage class. The survey also downloads the objects on the leader's list, and the files of tables that the
 // cluster knows to be corrupt.
 type Survey struct {
 	Cluster
 	ClusterID string
-	// Objects and Scrub come from the leader's status. If the leader has found more objects than it lists, the survey downloads
-	// everything. A leader before release 0.8.0 reports only Scrub, and keeps its full list only in the stored checkpoint.
+	// Objects and Scrub come from the leader's status. If the leader's list has overflowed, the survey downloads everything. A leader
+	// before release 0.8.0 reports only Scrub, and keeps the full list only in the stored checkpoint.
 	Objects api.ObjectsStatus
 	Scrub   api.ScrubStatus
 	// ReadsAll makes the survey download every object and table file.
@@ -43,7 +43,7 @@ func (s *Survey) RunOnObjects(ctx context.Context) ([]Finding, error) { return s
 
 // run surveys the data objects if withObjects is set, and the tables for which isWanted returns true. A nil isWanted skips all tables.
 func (s *Survey) run(ctx context.Context, withObjects bool, isWanted func(*store.Table) bool) ([]Finding, error) {
-	// Objects that the leader has found to be lost, according to its status or its stored checkpoint, are always downloaded.
+	// Objects that the leader has found to be lost, according to the status or the stored checkpoint, are always downloaded.
 	scrubbed, err := readCheckpoint(ctx, s.Place.Objects, s.ClusterID)
 	if err != nil {
 		return nil, err
@@ -58,10 +58,11 @@ func (s *Survey) run(ctx context.Context, withObjects bool, isWanted func(*store
 	var findings []Finding
 	examination := &walk.Examination{
 		Place: s.Place, Tables: s.Tables, UsesListing: withObjects && len(s.Keys) == 0, Progress: s.Progress,
+		// Table.Damage is set if the cluster knows the table to be corrupt.
 		Suspects: func(n walk.Need) bool { return suspects[n.Key] || (n.Table != nil && n.Table.Damage != "") },
 		Found:    func(n walk.Need, problem walk.Problem) { findings = append(findings, NewFinding(n, problem)) },
 	}
-	// If the leader has found more objects than those lists show, download everything.
+	// If the leader has found more objects than these lists show, download everything.
 	hasOverflowed := scrubbed.HasMore || s.Objects.HasMore || s.Scrub.HasMore
 	isCheckpointBehind := s.Scrub.Damaged > int64(max(len(scrubbed.Findings), len(s.Objects.Lost)))
 	s.ReadsAll = s.ReadsAll || hasOverflowed || isCheckpointBehind
@@ -97,7 +98,7 @@ func (s *Survey) run(ctx context.Context, withObjects bool, isWanted func(*store
 	return s.stillNeeded(ctx, findings)
 }
 
-// addTables passes to c the tables that isWanted selects. If Keys is set, only tables that contain one of the keys are passed.
+// addTables passes to c the tables that isWanted selects. If Keys is set, only tables containing any of the keys are passed.
 func (s *Survey) addTables(ctx context.Context, c walk.Collector, isWanted func(*store.Table) bool) error {
 	if isWanted == nil {
 		return nil

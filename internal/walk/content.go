@@ -26,20 +26,20 @@ type Kind string
 const (
 	Missing    Kind = "missing"
 	WrongSize  Kind = "wrong_size"
-	Unreadable Kind = "unreadable" // its downloads keep failing, while comparable objects can be read
+	Unreadable Kind = "unreadable" // the downloads keep failing, while comparable objects can be read
 	Damaged    Kind = "damaged"
 )
 
 // Problem is the result of examining a needed object. The zero value means that the object is intact.
 type Problem struct {
 	Kind Kind
-	Text string // completes a sentence that begins with the object's key
-	// Cause is why the downloads of an Unreadable object fail. It is empty for the other kinds.
+	Text string // completes a sentence beginning with the object's key
+	// Cause is why the downloads of an Unreadable object fail. Cause is empty for the other kinds.
 	Cause objectstore.Cause
 }
 
-// IsInaccessible reports whether the object exists and may be intact, although the store does not serve it: the object is in an archive
-// tier, its encryption key is unavailable, or access to it is denied. Nothing may overwrite or discard such an object.
+// IsInaccessible reports whether the object exists and may be intact, but is not served by the store: the object is in an archive tier, the
+// encryption key is unavailable, or access is denied. Nothing may overwrite or discard such an object.
 func (p Problem) IsInaccessible() bool {
 	return p.Kind == Unreadable && !slices.Contains(causesOfCorruption, p.Cause)
 }
@@ -49,7 +49,7 @@ var (
 	isArchived = Problem{Kind: Unreadable, Text: "is in an archive storage class, and cannot be read", Cause: objectstore.CauseArchived}
 )
 
-// ProblemOf compares a need with the metadata that the store reports for the object: its size and its storage class.
+// ProblemOf compares a need with the size and storage class that the store reports for the object.
 func ProblemOf(n Need, o objectstore.Object) Problem {
 	switch {
 	case !n.HasSize(o.Size):
@@ -79,8 +79,8 @@ func (p Place) LookUp(ctx context.Context, n Need) (Problem, error) {
 	return ProblemOf(n, o), nil
 }
 
-// Check verifies the size of a downloaded object, and the checksums inside it. If another program committed the object, cpnode does not
-// know its format and checks only the size.
+// Check verifies the size of a downloaded object, and the checksums in the content. If another program committed the object, cpnode does
+// not know the format and checks only the size.
 func (t Tables) Check(n Need, content []byte) Problem {
 	var err error
 	switch {
@@ -111,8 +111,8 @@ func checkBatches(content []byte) error {
 }
 
 const (
-	// readAttempts is the number of corrupt downloads that prove corruption in the store. Separately, it is the number of failed
-	// requests after which a read stops.
+	// readAttempts is the number of corrupt downloads that prove corruption in the store. A read also stops after the same number of failed
+	// requests, counted separately.
 	readAttempts = 4
 	// maxUnsizedBytes limits the download of a file whose size is unknown.
 	maxUnsizedBytes = 1 << 28
@@ -124,7 +124,7 @@ const streamBufferBytes = 256 << 10
 
 var streamBuffers = sync.Pool{New: func() any { return bufio.NewReaderSize(nil, streamBufferBytes) }}
 
-// IsSoundInOnePass streams a data object once, without buffering, and reports whether the object is intact. It returns false after any
+// IsSoundInOnePass streams a data object once, without buffering, and reports whether the object is intact. The result is false after any
 // failure, and for anything but a data object. The caller then uses Read to find out whether there is a problem.
 func (p Place) IsSoundInOnePass(ctx context.Context, n Need) bool {
 	if !ops.IsBrokerKey(n.Key) {
@@ -153,8 +153,8 @@ func HasSoundRecords(n Need, content io.Reader) bool {
 	return areIntact && size == n.Size
 }
 
-// Read downloads a needed object into a buffer, and verifies it. Read reports corruption only if several downloads are corrupt, and
-// uses [Diagnose] to decide whether the object is unreadable. In both cases, the buffer holds the bytes that did arrive. An error means
+// Read downloads a needed object into a buffer, and verifies the content. Read reports corruption only if several downloads are corrupt,
+// and uses [Diagnose] to decide whether the object is unreadable. In both cases, the buffer holds the bytes that did arrive. An error means
 // that the store is unavailable.
 func (p Place) Read(ctx context.Context, tables Tables, n Need, into *bytes.Buffer) (Problem, error) {
 	into.Reset()
@@ -168,8 +168,8 @@ func (p Place) Read(ctx context.Context, tables Tables, n Need, into *bytes.Buff
 	return problem, nil
 }
 
-// readWithRetries repeats a download until the result is conclusive. It counts corrupt downloads and failed requests separately, so
-// that a single corrupt download after an outage does not decide the result.
+// readWithRetries repeats a download until the result is conclusive. Corrupt downloads and failed requests are counted separately, so that
+// a single corrupt download after an outage does not decide the result.
 func (p Place) readWithRetries(ctx context.Context, tables Tables, n Need, into *bytes.Buffer) (Problem, error) {
 	objects, key := p.Locate(n)
 	var failed, corrupt int
@@ -195,8 +195,8 @@ func (p Place) readWithRetries(ctx context.Context, tables Tables, n Need, into 
 	}
 }
 
-// readOnce makes one attempt to download and verify an object. failures is the number of earlier attempts that failed. If the request
-// fails before the response begins, the buffer keeps the bytes of the previous attempt.
+// readOnce makes one attempt to download and verify an object. failures is the number of earlier failed attempts, which selects the stall
+// limit. If the request fails before the response begins, the buffer keeps the bytes of the previous attempt.
 func (p Place) readOnce(ctx context.Context, tables Tables, n Need, failures int, into *bytes.Buffer) (Problem, error) {
 	ctx, cancel := context.WithTimeout(ctx, timeoutFor(n.Size))
 	defer cancel()

@@ -18,7 +18,7 @@ const (
 	laterStallLimit = 30 * time.Second
 )
 
-// downloadError is the error of a download that the function open started.
+// downloadError is the error of a download started by the function open.
 type downloadError struct {
 	key      string
 	received int64 // bytes that arrived before the failure
@@ -27,8 +27,8 @@ type downloadError struct {
 
 func (e downloadError) Unwrap() error { return e.error }
 
-// open starts a download that times out if it makes no progress. failures is the number of earlier attempts that failed. Errors are of
-// type downloadError, from which [Diagnose] learns how many bytes arrived.
+// open starts a download that times out after a period without progress. failures is the number of earlier failed attempts, and a retry
+// gets the longer period. Errors are of type downloadError, from which [Diagnose] learns how many bytes arrived.
 func open(ctx context.Context, objects objectstore.Store, key string, failures int) (io.ReadCloser, error) {
 	limit := firstStallLimit
 	if failures > 0 {
@@ -51,7 +51,7 @@ type watchedBody struct {
 	received int64
 }
 
-// Read counts the received bytes, and notifies the watchdog of progress. It wraps any error but io.EOF in a downloadError.
+// Read counts the received bytes, and notifies the watchdog of progress. Any error but io.EOF is wrapped in a downloadError.
 func (b *watchedBody) Read(p []byte) (int, error) {
 	n, err := b.body.Read(p)
 	b.received += int64(n)
@@ -67,7 +67,7 @@ func (b *watchedBody) Close() error {
 	return b.body.Close()
 }
 
-// readRange fills the buffer with one ranged read, which times out if it makes no progress for the duration of limit.
+// readRange fills the buffer with one ranged read, which times out after the duration limit without progress.
 func readRange(ctx context.Context, objects objectstore.Store, key string, from int64, into []byte, limit time.Duration) error {
 	w := watch(storestall.Tolerate(ctx, 2*limit), limit) // the store's client must not time out first
 	defer w.stop()
@@ -83,7 +83,7 @@ type watchdog struct {
 
 var errStalled = errors.New("the download made no progress")
 
-// watch starts a watchdog that cancels its context after limit has passed without progress. The caller must call stop.
+// watch starts a watchdog that cancels w.ctx after limit has passed without progress. The caller must call stop.
 func watch(ctx context.Context, limit time.Duration) *watchdog {
 	w := &watchdog{}
 	w.progress.Note()
@@ -121,7 +121,7 @@ func (s watchedStore) Get(ctx context.Context, key string) (io.ReadCloser, error
 	return open(ctx, s.Store, key, 1)
 }
 
-// FillRange forwards to the wrapped store, so that the wrapper does not hide that store's efficient ranged reads.
+// FillRange forwards to the wrapped store, so that the wrapper does not hide the store's efficient ranged reads.
 func (s watchedStore) FillRange(ctx context.Context, key string, from int64, into []byte) error {
 	return objectstore.ReadRange(ctx, s.Store, key, from, into)
 }

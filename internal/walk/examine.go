@@ -16,29 +16,29 @@ import (
 
 const (
 	concurrentRequests = 64
-	// MaxLookUps limits how many problems found in a listing are confirmed with individual requests. That many requests take about five
-	// seconds on S3.
+	// MaxLookUps limits how many problems found in a listing are confirmed with individual requests. The maximum takes about five seconds
+	// on S3.
 	MaxLookUps = 10_000
-	// readingBytes limits the total size of the objects that are buffered at the same time.
+	// readingBytes limits the total size of the objects buffered at the same time.
 	readingBytes = 512 << 20
 )
 
-// Examination configures a check of the objects and table files that a state needs. An object counts as intact only if a listing of the
-// bucket contains it, so an object that the store serves from a replica is Missing.
+// Examination configures a check of the objects and table files that a state needs. An intact object must appear in a listing of the
+// bucket, so an object that the store serves from a replica is Missing.
 type Examination struct {
 	Place  Place
 	Tables Tables
 	// UsesListing takes object sizes from the listing, and looks up only the objects that the listing does not show as intact.
 	// Otherwise every object is looked up individually, which would dominate the time of a restore with millions of objects.
 	UsesListing bool
-	// ReadShare is the fraction of the needs, from 0 to 1, that are chosen at random and downloaded. A need for which Suspects returns
-	// true is always downloaded.
+	// ReadShare is the fraction of the needs, from 0 to 1, chosen at random and downloaded. A need for which Suspects returns true is
+	// always downloaded.
 	ReadShare float64
 	Suspects  func(Need) bool
-	// Only, if set, selects the needs that are examined. It is called concurrently. Unless UsesListing is set, each selected need is
-	// listed individually, so there should be few.
+	// Only, if set, selects the needs to examine, and is called concurrently. Unless UsesListing is set, each selected need is listed
+	// individually, so there should be few.
 	Only func(Need) bool
-	// Found is called once for each need that has a problem, and never concurrently.
+	// Found is called once for each need with a problem, and never concurrently.
 	Found func(Need, Problem)
 	// Progress, if set, is called concurrently after each need.
 	Progress func(*Totals)
@@ -61,8 +61,8 @@ type examiner struct {
 	found    *Listing
 }
 
-// Examine checks every need that the function refer adds to the collector, and reports problems to e.Found. It skips objects that are
-// kept only for a backup.
+// Examine checks every need that the function refer adds to the collector, and reports problems to e.Found. Objects kept only for a backup
+// are skipped.
 func Examine(ctx context.Context, e *Examination, refer func(Collector) error) (*Totals, error) {
 	requests, running := errgroup.WithContext(ctx)
 	requests.SetLimit(concurrentRequests)
@@ -140,7 +140,7 @@ func (x *examiner) examine(n Need, requests *errgroup.Group) {
 		if err == nil && problem == (Problem{}) {
 			problem, err = x.locate(x.ctx, n)
 		}
-		if x.UsesListing && problem == (Problem{}) { // a running cluster may add any number of objects after the listing
+		if x.UsesListing && problem == (Problem{}) { // not counted: a running cluster may add any number of objects after the listing
 			x.lookUps.Add(-1)
 		}
 		x.report(n, problem)
@@ -148,9 +148,9 @@ func (x *examiner) examine(n Need, requests *errgroup.Group) {
 	})
 }
 
-// locate confirms that an object which the store has served is in the bucket. A store such as MinIO may serve a missing object from its
-// replica, but does not list such an object. So locate returns a problem if listings omit the object. It checks nothing if the credentials
-// may not list.
+// locate confirms that an object which the store has served is in the bucket. A store such as MinIO may serve a missing object from a
+// replica, but does not list such an object. So locate returns a problem if listings omit the object. Nothing is checked if the credentials
+// may not list (x.locator is nil).
 func (x *examiner) locate(ctx context.Context, n Need) (Problem, error) {
 	if _, isListed := x.listing.Find(n.Key); isListed || x.locator == nil {
 		return Problem{}, nil
@@ -159,8 +159,8 @@ func (x *examiner) locate(ctx context.Context, n Need) (Problem, error) {
 	return x.locator.locate(ctx, objects, key)
 }
 
-// read downloads and verifies an object, and reports the result. A data object is streamed first, and is buffered only if that attempt
-// fails.
+// read downloads and verifies an object, and reports the result. A data object is streamed first, and is buffered only if streaming does
+// not prove the object intact. For an intact object, locate then confirms that the bucket itself has the object, rather than a replica.
 func (x *examiner) read(ctx context.Context, n Need) error {
 	if x.Place.IsSoundInOnePass(ctx, n) {
 		x.Read.Add(1)
@@ -206,7 +206,7 @@ func (x *examiner) report(n Need, problem Problem) {
 }
 
 // explainPartial downloads the metadata files and manifests of the table versions that could not be walked completely. This finds files
-// that have the right size but corrupt content. It does nothing if Only restricts the examination.
+// that have the right size but corrupt content. explainPartial does nothing if Only restricts the examination.
 func (x *examiner) explainPartial(ctx context.Context, partial []Version) error {
 	if len(partial) == 0 || x.Only != nil {
 		return nil

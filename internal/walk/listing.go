@@ -7,9 +7,9 @@ import (
 	"github.com/cpnode/cpnode/objectstore"
 )
 
-// Listing is a compact set of objects with their sizes. It stores only a hash of each key, so that it can hold millions. With ten
-// million keys, one listing in 100,000 has a hash collision. Each Listing has its own seed, so a collision does not recur. A Listing is
-// safe for concurrent use.
+// Listing is a compact set of objects with their sizes. Only a hash of each key is stored, so that millions fit. With ten million keys, one
+// listing in 100,000 has a hash collision. Each Listing has a different seed, so a collision does not recur. A Listing is safe for
+// concurrent use.
 type Listing struct {
 	seed maphash.Seed
 	mu   sync.Mutex
@@ -26,7 +26,7 @@ const (
 // NewListing returns an empty listing.
 func NewListing() *Listing { return &Listing{seed: maphash.MakeSeed(), sizes: map[uint64]int64{}} }
 
-// Add records an object, and reports whether its key is new.
+// Add records an object, and reports whether the key is new. The size and the storage class flags are packed into a single integer.
 func (l *Listing) Add(o objectstore.Object) bool {
 	packed := o.Size << flagBits
 	if o.IsArchived {

@@ -12,10 +12,10 @@ import (
 	"github.com/cpnode/cpnode/objectstore"
 )
 
-// A successful GET or HEAD does not prove that an object is in the bucket, because MinIO forwards both requests to its replica if the
-// object is missing. MinIO does not forward listings, so this file uses listings as the proof.
+// A successful GET or HEAD does not prove that an object is in the bucket, because MinIO forwards both requests to a replica if the object
+// is missing. MinIO does not forward listings, so this file uses listings as the proof.
 
-// maxListingLag is how long a new object may be absent from listings before it counts as stored elsewhere.
+// maxListingLag is how long a new object may be absent from listings before counting as stored elsewhere.
 const maxListingLag = 30 * time.Second
 
 var (
@@ -24,8 +24,8 @@ var (
 	isOnlyInReplica = Problem{Kind: Missing, Text: "is missing from the bucket, although the store serves it, probably from a replica"}
 )
 
-// IsListed reports whether a listing of the store contains the key, usually with one request. It lists only the key's own prefix, so it
-// needs no wider permission, and it does not rely on the order of the listing.
+// IsListed reports whether a listing of the store contains the key, usually with one request. The key itself is the listed prefix, so no
+// wider permission is needed, and the order of the listing does not matter.
 func IsListed(ctx context.Context, objects objectstore.Store, key string) (isListed bool, _ error) {
 	err := objects.List(ctx, key, "", func(o objectstore.Object) bool {
 		isListed = o.Key == key
@@ -34,7 +34,7 @@ func IsListed(ctx context.Context, objects objectstore.Store, key string) (isLis
 	return isListed, err
 }
 
-// locator distinguishes objects that are stored in a replica from new objects that a lagging listing omits. It is safe for concurrent use.
+// locator distinguishes objects stored in a replica from new objects that a lagging listing omits. A locator is safe for concurrent use.
 type locator struct {
 	// hasSeenForwarding is set once an object was found only in a replica. Later calls then do not wait for a lagging listing, so that
 	// the total delay does not grow with the number of objects.
@@ -57,7 +57,7 @@ func (l *locator) locate(ctx context.Context, objects objectstore.Store, key str
 			return isMissing, nil
 		case err != nil:
 			return Problem{}, err
-		case isLastAttempt: // the store served the object both before and after a listing that omits it
+		case isLastAttempt: // the store served the object both before and after a listing without the key
 			l.hasSeenForwarding.Store(true)
 			return isOnlyInReplica, nil
 		}

@@ -7,8 +7,8 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// Version identifies the current version of a table, for a walk. The walk may skip the files that were written for versions up to
-// After, because the caller has already seen those files.
+// Version identifies the current version of a table, for a walk. The walk may skip the files written for versions up to After, which the
+// caller has already seen.
 type Version struct {
 	Table *store.Table
 	After int64
@@ -20,8 +20,7 @@ type Collector interface {
 	AddVersion(Version) error
 }
 
-// References tracks a state as log entries are applied, and finds the objects and table versions that were added since the previous
-// call.
+// References tracks a state as log entries are applied, and finds the objects and table versions added since the previous call.
 type References struct {
 	lastFileID uint64
 	tables     map[store.TableID]*store.Table
@@ -40,7 +39,7 @@ func (r *References) All(tx *store.ReadTx, now time.Time, c Collector) error {
 		return err
 	}
 	err = r.eachNewFile(tx, func(f *store.File) error {
-		// A file that is marked for deletion is needed only while a backup's hold protects it.
+		// A file marked for deletion is needed only while protected by a hold, which keeps a backup's objects until a given time.
 		isHeld := f.State == store.FileDeleting
 		if isHeld && holds.Until(f.MarkedForDeletionAt) <= now.UnixMilli() {
 			return nil
@@ -53,8 +52,8 @@ func (r *References) All(tx *store.ReadTx, now time.Time, c Collector) error {
 	return r.eachNewVersion(tx, c.AddVersion)
 }
 
-// Added passes to c the objects and table versions that were added since the previous call. Files that are already marked for deletion
-// are included, because an intermediate state needed them.
+// Added passes to c the objects and table versions added since the previous call. Files already marked for deletion are included, because
+// an intermediate state needed the files.
 func (r *References) Added(tx *store.ReadTx, c Collector) error {
 	err := r.eachNewFile(tx, func(f *store.File) error { return c.AddObject(Need{Key: f.ObjectKey, Size: f.Size, FileID: f.ID}) })
 	if err != nil {
@@ -63,7 +62,8 @@ func (r *References) Added(tx *store.ReadTx, c Collector) error {
 	return r.eachNewVersion(tx, c.AddVersion)
 }
 
-// eachNewFile visits the files that were added since the previous call. It skips inline records, which have no object.
+// eachNewFile visits the files added since the previous call, including files marked for deletion. Inline records, which are stored in the
+// state and have no object, are skipped.
 func (r *References) eachNewFile(tx *store.ReadTx, visit func(*store.File) error) error {
 	var failure error
 	err := tx.Files(r.lastFileID, func(f *store.File) bool {
@@ -76,8 +76,8 @@ func (r *References) eachNewFile(tx *store.ReadTx, visit func(*store.File) error
 	return cmp.Or(err, failure)
 }
 
-// eachNewVersion visits the tables whose metadata has changed since the previous call, including tables in the trash, but not tables that
-// are being purged. Version.After is the version that the previous call saw.
+// eachNewVersion visits the tables whose metadata has changed since the previous call, including tables in the trash, but not tables being
+// purged. Version.After is the version that the previous call saw.
 func (r *References) eachNewVersion(tx *store.ReadTx, visit func(Version) error) error {
 	before := r.tables
 	r.tables = map[store.TableID]*store.Table{}
@@ -87,7 +87,7 @@ func (r *References) eachNewVersion(tx *store.ReadTx, visit func(Version) error)
 		if t.Metadata == earlier.Metadata || t.Purging() {
 			return true, nil
 		}
-		if t.Mark.Index != earlier.Mark.Index { // the table may have been rolled back to files that its previous version did not refer to
+		if t.Mark.Index != earlier.Mark.Index { // a rollback changes the mark, and may bring back files that the previous version omits
 			return true, visit(Version{t, 0})
 		}
 		return true, visit(Version{t, earlier.Version})

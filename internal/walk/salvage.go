@@ -12,7 +12,7 @@ import (
 const (
 	// A failing range is split into salvageParts parts, which are read concurrently.
 	salvageParts, concurrentSalvageReads = 8, 32
-	// A failing range between two other failing ranges is split only if it is larger than probeBytes, and fewer than maxFailingRanges
+	// A failing range between two other failing ranges is split only while larger than probeBytes, and while fewer than maxFailingRanges
 	// ranges have failed.
 	maxFailingRanges = 64
 	// maxSalvageReads is many times the number of reads needed to isolate a few corrupt blocks in an object of 1 GiB.
@@ -46,8 +46,8 @@ func (p Place) ReadSalvageable(ctx context.Context, tables Tables, n Need, into 
 	return problem, nil
 }
 
-// salvage reads the range rest of the suspect object into the same range of content. It splits failing ranges repeatedly, until the
-// first and last byte of each unreadable gap are known. isWhole is true if no gap remains.
+// salvage reads the range rest of the suspect object into the same range of content. Failing ranges are split repeatedly, until the first
+// and last byte of each unreadable gap are known. isWhole is true if no gap remains.
 //
 // Invariant: a range is abandoned only if the witness was read successfully after the range failed. Otherwise an outage would look like
 // a large gap, and the caller would discard readable records.
@@ -60,7 +60,7 @@ func (c *comparison) salvage(ctx context.Context, rest span, content []byte) (is
 		var kept, parts []span
 		for i, gap := range gaps {
 			// A failing range at the edge of a gap is split down to one byte. A range between two other failing ranges is split only while
-			// it is large enough to hide readable data.
+			// large enough to hide readable data.
 			isInner := i > 0 && gaps[i-1].to == gap.from && i+1 < len(gaps) && gaps[i+1].from == gap.to
 			mayHideData := gap.size() > probeBytes && len(gaps) < maxFailingRanges
 			if gap.size() > 1 && (!isInner || mayHideData) {
@@ -84,8 +84,8 @@ func (c *comparison) salvage(ctx context.Context, rest span, content []byte) (is
 	}
 }
 
-// readParts reads ranges of the suspect into content concurrently. It returns the unreadable ranges, and zeroes them in content. It
-// returns an error if the witness cannot be read afterwards.
+// readParts reads ranges of the suspect into content concurrently. The unreadable ranges are returned, and zeroed in content. An error is
+// returned if the witness cannot be read afterwards, which indicates an outage.
 func (c *comparison) readParts(ctx context.Context, parts []span, content []byte) (failed []span, _ error) {
 	hasFailed := make([]bool, len(parts))
 	reads, running := errgroup.WithContext(ctx)
@@ -113,7 +113,7 @@ func (c *comparison) readParts(ctx context.Context, parts []span, content []byte
 }
 
 // confirmGaps verifies that the first and the last byte of each unreadable gap keep failing while the witness can be read, because the
-// earlier reads of those bytes may have failed by chance. Adjacent elements of gaps form one gap.
+// earlier reads of these bytes may have failed by chance. Adjacent elements of gaps form one gap.
 func (c *comparison) confirmGaps(ctx context.Context, gaps []span) error {
 	edges, ctx := errgroup.WithContext(ctx)
 	edges.SetLimit(concurrentSalvageReads / rounds)

@@ -18,15 +18,15 @@ import (
 	"github.com/cpnode/cpnode/objectstore"
 )
 
-// This file implements the rule for failed downloads: an object is unreadable if it keeps failing while comparable objects can be read.
-// Otherwise the store is unavailable, and nothing is known about the object. The failing object is called the suspect, and the
+// This file implements the rule for failed downloads: an object is unreadable if its downloads keep failing while comparable objects can be
+// read. Otherwise the store is unavailable, and nothing is known about the object. The failing object is called the suspect, and the
 // comparable object the witness. witness.go selects the witness.
 //
 // Both objects are read with ranged reads of the same small size. The comparison therefore transfers few bytes, and a slow link or a
 // proxy that truncates long downloads affects both objects equally.
 
 const (
-	// probeBytes is the largest range that is compared.
+	// probeBytes is the largest compared range.
 	probeBytes = 64 << 10
 	// In each round, a read of the suspect must fail, and witnessReads reads of the witness must succeed. A store that fails at random,
 	// at any error rate, produces this pattern in all rounds with a probability of at most about one in a million.
@@ -53,7 +53,7 @@ var (
 	errInconclusive = errors.New("the object does not keep failing while a comparable object can be read")
 )
 
-// causeOf classifies the error of a download. It extends [objectstore.CauseOf]: a connection that ends early and a disk read error both
+// causeOf classifies the error of a download. Unlike in [objectstore.CauseOf], a connection that ends early and a disk read error both
 // count as CauseInterrupted.
 func causeOf(err error) objectstore.Cause {
 	cause := objectstore.CauseOf(err)
@@ -68,7 +68,7 @@ func causeOf(err error) objectstore.Cause {
 	return cause
 }
 
-// isCorruption reports whether err is one of the errors that stores return for corrupt bytes. An outage causes the same errors.
+// isCorruption reports whether err is an error that stores return for corrupt bytes. An outage causes the same errors.
 func isCorruption(err error) bool { return slices.Contains(causesOfCorruption, causeOf(err)) }
 
 // IsDiagnosisDue reports whether a caller that retries a download should now call [Diagnose]. failures is the number of failed attempts
@@ -86,17 +86,17 @@ func IsUnreadable(ctx context.Context, objects objectstore.Store, key string, er
 	return Diagnose(ctx, objects, key, err).Kind == Unreadable
 }
 
-// Diagnose decides whether the object itself caused a download to fail with err. If so, Diagnose returns a problem of kind Unreadable.
-// It returns the zero Problem if the store is at fault, or if the object can be read after all.
+// Diagnose decides whether the object itself caused a download to fail with err. If so, Diagnose returns a problem of kind Unreadable. The
+// result is the zero Problem if the store is at fault, or if the object can be read after all.
 //
-// A diagnosis takes about a second, or about half a minute if requests for the object hang. It transfers little more than the part of
-// the object that the failed download did not receive.
+// A diagnosis takes about a second, or about half a minute if requests for the object hang. A diagnosis transfers little more than the part
+// of the object that the failed download did not receive.
 func Diagnose(ctx context.Context, objects objectstore.Store, key string, err error) Problem {
 	return diagnose(ctx, objects, key, err, false)
 }
 
-// diagnose implements Diagnose. It looks for a witness, and checks whether the object keeps failing while the witness can be read. With
-// acceptsAnyWitness, any readable object may be the witness even if all similar objects fail; see Place.AcceptsAnyWitness.
+// diagnose implements Diagnose. diagnose looks for a witness, and checks whether the object keeps failing while the witness can be read.
+// With acceptsAnyWitness, any readable object may be the witness even if all similar objects fail; see Place.AcceptsAnyWitness.
 func diagnose(ctx context.Context, objects objectstore.Store, key string, err error, acceptsAnyWitness bool) Problem {
 	cause := causeOf(err)
 	isUnreadable := cause == objectstore.CauseArchived // this response always concerns a single object
@@ -106,7 +106,7 @@ func diagnose(ctx context.Context, objects objectstore.Store, key string, err er
 		if isComparable {
 			isUnreadable = c.keepsFailing(ctx, failure.received)
 		} else if cause == objectstore.CauseTimeout && c.suspect.Key == "" {
-			// Even the request for the object's metadata has failed.
+			// c.suspect is unset, so even the request for the object's metadata has failed. Ceph can hang like that on a corrupt object.
 			isUnreadable = c.hangsWithItsListing(ctx, key)
 		}
 	}
@@ -119,9 +119,8 @@ func diagnose(ctx context.Context, objects objectstore.Store, key string, err er
 	return Problem{Kind: Unreadable, Text: "cannot be read: " + explain(cause, err), Cause: cause}
 }
 
-// explain describes the error of an unreadable object. For errors that indicate corruption, it replaces the usual description and
-// advice, which assume a problem of the whole store. MinIO, for example, responds to a request for a corrupt object as if it were
-// throttling.
+// explain describes the error of an unreadable object. For errors indicating corruption, explain replaces the usual description and advice,
+// which assume a problem of the whole store. MinIO, for example, responds to a request for a corrupt object with a throttling error.
 func explain(cause objectstore.Cause, err error) string {
 	if !slices.Contains(causesOfCorruption, cause) {
 		return objectstore.Explain(err)
@@ -135,7 +134,7 @@ type span struct{ from, to int64 }
 
 func (s span) size() int64 { return s.to - s.from }
 
-// split divides s into the given number of consecutive spans of equal size; the last may be shorter. It returns more spans if a span
+// split divides s into the given number of consecutive spans of equal size; the last may be shorter. The result has more spans if a span
 // would otherwise exceed maxRangeBytes.
 func (s span) split(parts int64) (spans []span) {
 	size := min((s.size()+parts-1)/parts, maxRangeBytes)
@@ -183,9 +182,9 @@ func (c *comparison) keepsFailing(ctx context.Context, from int64) bool {
 	return isFound && c.alternate(ctx, failing) == nil
 }
 
-// hangsWithItsListing reports whether a suspect whose metadata could not be fetched keeps failing while a witness can be read. It looks
-// for a witness among the keys after the suspect's key. After an attempt to overwrite a corrupt object, Ceph hangs on every request for
-// that key, and on every listing that includes the key.
+// hangsWithItsListing reports whether a suspect whose metadata could not be fetched keeps failing while a witness can be read. The witness
+// is sought among the keys after the suspect's key, so that the listing excludes the suspect. After an attempt to overwrite a corrupt
+// object, Ceph hangs on every request for the object's key, and on every listing including the key.
 func (c *comparison) hangsWithItsListing(ctx context.Context, key string) bool {
 	c.suspect = objectstore.Object{Key: key, Size: 1}
 	later, _ := c.list(ctx, directoryOf(key), key) // an error only reduces the number of candidates
@@ -193,8 +192,8 @@ func (c *comparison) hangsWithItsListing(ctx context.Context, key string) bool {
 	return s.tryAmong(ctx, later) && c.keepsFailing(ctx, 0)
 }
 
-// narrow recursively searches the range s of the suspect for a part that fails, and that is no larger than a probe of the witness, so that
-// the two reads are comparable. It gives up after maxSearchReads reads.
+// narrow recursively searches the range s of the suspect for a failing part no larger than a probe of the witness, so that the two reads
+// are comparable. The search ends after maxSearchReads reads.
 func (c *comparison) narrow(ctx context.Context, s span) (_ span, isFound bool) {
 	if s.size() <= c.probeSize(c.witness) {
 		return s, s.size() > 0
@@ -213,9 +212,9 @@ func (c *comparison) narrow(ctx context.Context, s span) (_ span, isFound bool) 
 	return span{}, false
 }
 
-// alternate reads the failing range of the suspect and the witness in turn, for several rounds. It returns nil only if every read of
-// the suspect fails and every read of the witness succeeds. A round does not wait for a hanging read of the previous round, so all
-// rounds together take little longer than hangLimit.
+// alternate reads the failing range of the suspect and the witness in turn, for several rounds. The result is nil only if every read of the
+// suspect fails and every read of the witness succeeds. A round does not wait for a hanging read of the previous round, so all rounds
+// together take little longer than hangLimit.
 func (c *comparison) alternate(ctx context.Context, failing span) error {
 	reads, ctx := errgroup.WithContext(ctx)
 	var failures atomic.Int64
@@ -237,7 +236,7 @@ func (c *comparison) alternate(ctx context.Context, failing span) error {
 				return err
 			}
 		}
-		// Keep reading the witness until the hanging reads have ended. An outage that began after the last round would also make them
+		// Keep reading the witness until the hanging reads have ended. An outage that began after the last round would also make the reads
 		// hang.
 		for failures.Load() < rounds {
 			if err := sleep.For(ctx, quickLimit/2); err != nil {

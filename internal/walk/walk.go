@@ -1,15 +1,17 @@
-// Package walk finds the objects that a state needs in the object store, and checks that they exist and are intact. The mirror and its
-// sweep, archive verification, restores, repairs and the scrub all use this package.
+// Package walk finds the objects that a state needs in the object store, and checks that the objects exist and are intact. The mirror and
+// its sweep, archive verification, restores, repairs and the scrub all use this package.
 //
-// A state is the cluster's metadata at one index of the Raft log. A [Need] is one object that a state refers to: either a data object,
-// which holds record batches, or a file of an Iceberg table. A [Place] is the set of stores that hold those objects.
+// A state is the cluster's metadata at one index of the Raft log. A [Need] is an object that a state refers to: either a data object, which
+// holds record batches, or a file of an Iceberg table. A [Place] is the set of stores holding the needed objects. A file is the state's
+// entry for a data object, except in the term table file.
 //
-// [References] reads the data objects and table versions from a state. A [Walk] expands them into one Need for each data object and
-// each table file. [Examine] checks the needs against a store, with a [Listing], with individual look-ups, or by downloading them.
+// [References] reads the data objects and table versions from a state. A [Walk] expands these into a Need for each data object and each
+// table file. [Examine] checks the needs against a store, with a [Listing], with individual look-ups, or by downloading them.
 //
-// [Diagnose] tells an unreadable object from an outage of the store. It compares the suspect, an object whose download has failed, with
-// a witness, a similar object that can be read. The suspect is unreadable only if it keeps failing while reads of the witness succeed.
-// A probe is one small ranged read in that comparison.
+// [Diagnose] tells an unreadable object from an outage of the store. It compares the suspect, an object whose download has failed, with a
+// witness, a similar object that can be read. The suspect is unreadable only if it keeps failing while reads of the witness succeed. A
+// probe is a small ranged read in the comparison. An unreadable object is either corrupt in the store or inaccessible. An inaccessible
+// object may be intact, but is archived, has an unavailable encryption key, or is denied.
 package walk
 
 import (
@@ -51,7 +53,7 @@ func (n Need) ListsFiles() bool {
 	return strings.HasPrefix(n.Key, TablesPrefix) && !hasRows
 }
 
-// Tables holds functions of package tables. They are passed in because not every user of this package links that package.
+// Tables holds functions of package tables. The functions are passed in because not every user of this package links package tables.
 type Tables struct {
 	EachFile func(
 		_ context.Context, _ objectstore.Store, _ *store.Table, after int64, visit func(key string, size int64) bool,
@@ -65,10 +67,9 @@ type Place struct {
 	Objects objectstore.Store
 	// OwnTables is the store of table.store.url, or nil.
 	OwnTables objectstore.Store
-	// AcceptsAnyWitness lets Read report an object as unreadable even if all data objects fail, provided that any other object can be
-	// read. A failed disk produces this pattern. A repair needs that verdict, and a wrong verdict only makes the repair upload the same
-	// bytes again. A mirror must not set this field, because the mirror would then publish states without their objects during a
-	// partial outage.
+	// AcceptsAnyWitness lets Read report an object as unreadable even if all data objects fail, provided that any other object can be read.
+	// A failed disk produces this pattern. A repair needs the verdict, and a wrong verdict only makes the repair upload the same bytes
+	// again. A mirror must not set this field, because the mirror would then publish states without their objects during a partial outage.
 	AcceptsAnyWitness bool
 }
 
@@ -90,7 +91,7 @@ func (p Place) Locate(n Need) (objectstore.Store, string) {
 
 // Walk is a Collector that reads table metadata in parallel, and calls a visit function once for each need.
 type Walk struct {
-	// Seen contains the keys of the table files that have been visited.
+	// Seen contains the keys of the visited table files.
 	Seen *Listing
 
 	ctx    context.Context
@@ -117,8 +118,8 @@ func (w *Walk) AddObject(n Need) error {
 	return w.ctx.Err()
 }
 
-// AddVersion implements Collector. It visits the files of a table version in the background. Files that the walk has already seen are
-// skipped. If a metadata file, manifest list or manifest is missing, corrupt or unreadable, the version is recorded as partial, which Wait
+// AddVersion implements Collector. The files of the table version are visited in the background, except files that the walk has already
+// seen. If a metadata file, manifest list or manifest is missing, corrupt or unreadable, the version is recorded as partial, which Wait
 // reports.
 func (w *Walk) AddVersion(v Version) error {
 	w.group.Go(func() error {
@@ -145,8 +146,8 @@ func (w *Walk) AddVersion(v Version) error {
 	return w.ctx.Err()
 }
 
-// Wait waits for the walk to finish. It returns the table versions that were walked only in part, because a metadata file, manifest
-// list or manifest could not be read.
+// Wait waits for the walk to finish. The result lists the table versions walked only in part, because a metadata file, manifest list or
+// manifest could not be read.
 func (w *Walk) Wait() (partial []Version, _ error) {
 	err := w.group.Wait()
 	return w.partial, err

@@ -20,20 +20,22 @@ import (
 //	family       those of the same cluster or table   the suspect is not throttled with its whole directory
 //	store        the archive, and any other           the family is too small to tell, and access is not denied
 //
-// A policy that denies access to a whole family is a mistake in the configuration. Encryption keys change over time instead of by
-// prefix, so for that cause all scopes are searched, but only for objects that are at least as new as the suspect. If no such object can
-// be read, the store's current key is unavailable.
+// A policy that denies access to a whole family is a mistake in the configuration. Encryption keys change over time instead of by prefix,
+// so after an encryption error all scopes are searched, but only for objects at least as new as the suspect. If no such object can be read,
+// the store's current key is unavailable.
 
 const (
-	// In each scope, witnessTries candidates are tried. They are chosen at random from the first witnessPage objects of a listing.
+	// In each scope, witnessTries candidates are tried. The candidates are chosen at random from the first witnessPage objects of a
+	// listing.
 	witnessPage, witnessTries = 1000, 8
 	// A failure counts as affecting a whole scope once this many other objects have failed, and none has succeeded.
 	widespread = 4
 )
 
-// newComparison fetches the suspect's metadata, and searches for a witness: first in the suspect's directory, then in its family, which is
-// all objects of the same cluster or table, and last in the whole store. It stops early if the failure appears to affect a whole directory
-// or family, and so is not the suspect's own. It returns false if there is no witness.
+// newComparison fetches the suspect's metadata, and searches for a witness: first in the suspect's directory, then in the suspect's family,
+// which is all objects of the same cluster or table, and last in the whole store. The search ends early if the failure appears to affect a
+// whole directory or family, and so is not the suspect's own. With acceptsAnyWitness, the number of failing objects never ends the search.
+// The result is false if there is no witness.
 func newComparison(
 	ctx context.Context, objects objectstore.Store, key string, cause objectstore.Cause, acceptsAnyWitness bool,
 ) (*comparison, bool) {
@@ -103,7 +105,7 @@ func (c *comparison) stat(ctx context.Context, key string) (objectstore.Object, 
 // readWitness reads the witness the given number of times, and returns the first error.
 func (c *comparison) readWitness(ctx context.Context, times int) error {
 	// Stores throttle by prefix, so a witness in another directory does not rule out throttling. A HEAD request for the suspect does: a
-	// throttling store rejects that request too, whereas MinIO serves it for a corrupt object.
+	// throttling store rejects the HEAD request too, whereas MinIO reports throttling for a corrupt object's GET, but serves the HEAD.
 	if c.cause == objectstore.CauseThrottled && directoryOf(c.witness.Key) != directoryOf(c.suspect.Key) {
 		if _, err := c.stat(ctx, c.suspect.Key); err != nil {
 			return err
@@ -127,14 +129,14 @@ type witnessSearch struct {
 	failures int // the candidates that have failed like the suspect
 }
 
-// tryPrefix searches for a witness among the objects under a prefix, and reports whether it found one.
+// tryPrefix searches for a witness among the objects under a prefix, and reports success.
 func (s *witnessSearch) tryPrefix(ctx context.Context, prefix string) bool {
 	listed, _ := s.list(ctx, prefix, "") // an error only reduces the number of candidates
 	return s.tryAmong(ctx, listed)
 }
 
-// tryAmong searches for a witness among the listed objects, and reports whether it found one. The first candidate nearly always works,
-// and is tried alone. The remaining candidates are tried concurrently, because they may hang too.
+// tryAmong searches for a witness among the listed objects, and reports success. The first candidate nearly always works, and is tried
+// alone. The remaining candidates are tried concurrently, because they may hang too.
 func (s *witnessSearch) tryAmong(ctx context.Context, listed []objectstore.Object) bool {
 	candidates := s.candidates(listed)
 	return len(candidates) > 0 && (s.try(ctx, candidates[:1]) || s.try(ctx, candidates[1:]))
@@ -144,7 +146,7 @@ func (s *witnessSearch) tryAmong(ctx context.Context, listed []objectstore.Objec
 func (s *witnessSearch) candidates(listed []objectstore.Object) []objectstore.Object {
 	isEncryptionError := s.cause == objectstore.CauseEncryption
 	listed = slices.DeleteFunc(listed, func(o objectstore.Object) bool {
-		// An object from before the suspect may use an earlier encryption key, so reading it says nothing about the current key.
+		// An object from before the suspect may use an earlier encryption key, and then proves nothing about the current key.
 		mayHaveEarlierKey := isEncryptionError && o.ModifiedAt.Before(s.suspect.ModifiedAt)
 		return s.tried[o.Key] || o.Size == 0 || o.IsArchived || mayHaveEarlierKey
 	})
@@ -164,7 +166,8 @@ func (s *witnessSearch) candidates(listed []objectstore.Object) []objectstore.Ob
 	return listed[:min(len(listed), witnessTries)]
 }
 
-// try probes the candidates concurrently, and makes the largest readable candidate the witness. It reports whether there is a witness.
+// try probes the candidates concurrently, and makes the largest readable candidate the witness. The result reports whether there is a
+// witness. Candidates that fail like the suspect are counted in s.failures.
 func (s *witnessSearch) try(ctx context.Context, candidates []objectstore.Object) bool {
 	errs := make([]error, len(candidates))
 	var probes sync.WaitGroup

@@ -5,7 +5,7 @@ import "slices"
 // Process is the leader's view of a node or a stateless broker.
 type Process struct {
 	Evidence
-	// Node is the node ID. It is empty for a stateless broker, which cannot become the leader.
+	// Node is the node ID. Node is empty for a stateless broker, which cannot become the leader.
 	Node string
 	// Serves means that the process's broker is in service. HasListeners means that the broker has every listener of the process being
 	// evaluated.
@@ -18,7 +18,7 @@ type Process struct {
 	Slow bool
 	// Out means that the process's broker has left service.
 	Out bool
-	// HandsOver means that the process has work, and suspects that it cannot do that work.
+	// HandsOver means that the process has work, and may be unable to do the work.
 	HandsOver bool
 }
 
@@ -33,14 +33,14 @@ type Verdict struct {
 	OverLimit bool
 	// Needed means that no other broker could serve this broker's clients.
 	Needed bool
-	// NextLeader is the ID of a node that is unaffected by the fault, or empty.
+	// NextLeader is the ID of a node unaffected by the fault, or empty.
 	NextLeader string
 }
 
-// Decide computes the verdict for the process own, from its report and the reports of the other processes. The verdict says which probes
-// own must run, and whether another process can take over own's clients or leadership. A process is handing over (HandsOver) if it
-// suspects that it cannot do its work. If own is handing over or is out of service, others must contain all other processes. Otherwise, it
-// is enough to pass one process that is handing over.
+// Decide computes the verdict for the process own, from the reports of own and the other processes. The verdict specifies which probes own
+// must run, and whether another process can take over own's clients or leadership. A process is handing over (HandsOver) if it has work and
+// may be unable to do the work. If own is handing over or is out of service, others must contain all other processes. Otherwise, a single
+// process that is handing over is enough.
 func Decide(own Process, others []Process) Verdict {
 	// Any suspect makes own run the probe, as a possible witness. A stale suspect needs no probe, because staleness is never a shared
 	// fault.
@@ -49,13 +49,14 @@ func Decide(own Process, others []Process) Verdict {
 	if !own.HandsOver && !own.Out {
 		return v
 	}
+	// own is needed if no other broker in service has all of own's listeners.
 	v.Needed = !slices.ContainsFunc(others, func(p Process) bool { return p.Serves && p.HasListeners })
 	if own.IsStuck() {
 		// If all processes are overloaded, a large probe would take bandwidth from the records. So another process must pass a large
 		// round first.
 		v.ProbeLarge = slices.ContainsFunc(others, func(p Process) bool { return p.PassesLarge(1, own.Stuck) })
 	}
-	// Large rounds are too infrequent to overlap in time. So a failed large round counts only if it began after another process's
+	// Large rounds are too infrequent to overlap in time. So own's failed large round counts only if it began after another process's
 	// successful round. Otherwise the failure could stem from an outage of all processes that has since ended.
 	if !own.Stale && !own.FailsSmall() && !slices.ContainsFunc(others, func(p Process) bool { return p.passedLargeBefore(own.Evidence) }) {
 		return v
@@ -79,17 +80,17 @@ func Decide(own Process, others []Process) Verdict {
 			v.NextLeader = p.Node
 		}
 	}
-	// Witnesses stay in service. So if at least half of the brokers are witnesses, at most half can be out of service, however many
-	// leave concurrently.
+	// A substitute is a witness in service with all of own's listeners. Witnesses stay in service. So if at least half of the brokers are
+	// witnesses, at most half can be out of service, however many leave concurrently.
 	isWithinLimit := own.Stale || 2*witnesses >= brokers
 	v.HasSuccessor = hasSubstitute && isWithinLimit
 	v.OverLimit = hasSubstitute && !isWithinLimit
 	return v
 }
 
-// shouldProbeLarge reports whether p should run a large round, to serve as a witness for the suspects. A process that is unlikely to pass
-// is not asked, to save its bandwidth. If the suspects are stuck but no suspect's small rounds are in doubt, all processes may be
-// overloaded, and every large round takes bandwidth from the records. In that case, p is asked only if its link shows no trouble at all.
+// shouldProbeLarge reports whether p should run a large round, to serve as a witness for the suspects. A process unlikely to pass is not
+// asked, to save bandwidth. If the suspects are stuck but no suspect's small rounds are in doubt, all processes may be overloaded, and
+// every large round takes bandwidth from the records. Then p is asked only if p's link shows no trouble at all.
 func (p Process) shouldProbeLarge(suspects []Process) bool {
 	if len(suspects) == 0 || !p.endsWith(small, Passed) || p.Stuck >= Quick {
 		return false
@@ -98,13 +99,13 @@ func (p Process) shouldProbeLarge(suspects []Process) bool {
 	return !hasTrouble || slices.ContainsFunc(suspects, Process.DoubtsSmall)
 }
 
-// countsAsBroker reports whether p counts toward the total number of brokers: p is in service, or was taken out of service because it
-// could not use the object store.
+// countsAsBroker reports whether p counts toward the total number of brokers: p is in service, or was taken out of service for being unable
+// to use the object store.
 func (p Process) countsAsBroker() bool { return !p.Stale && p.isBroker() }
 
 func (p Process) isBroker() bool { return p.Serves || p.Out }
 
-// canTakeOverFrom reports whether p is a witness for the unhealthy process, and so can take over its work. If the unhealthy process is
+// canTakeOverFrom reports whether p is a witness for the unhealthy process, and so can take over the work. If the unhealthy process is
 // stale, any up-to-date process that reports and is not out of service qualifies, without probing.
 func (p Process) canTakeOverFrom(unhealthy Process) bool {
 	if p.Unknown || p.Stale || p.Out {

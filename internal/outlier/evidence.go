@@ -1,12 +1,12 @@
-// Package outlier decides whether an unhealthy broker's work should move to other brokers. It reads no clock and does no I/O.
+// Package outlier decides whether an unhealthy broker's work should move to other brokers. The package reads no clock and does no I/O.
 //
-// A round is one run of a probe that uploads objects and reads them back. A small round has 16 small objects, and a large round has one
-// large object. A process is stuck while its real transfers of records do not succeed. A suspect is a process that may be unhealthy,
-// and a witness is a process that passes the probe while the suspect fails. DESIGN.md explains the rules.
+// A round is one run of a probe, which uploads objects to the object store and reads them back. A small round has 16 small objects, and a
+// large round has a single large object. A process is stuck while real transfers of records do not succeed. A suspect is a possibly
+// unhealthy process, and a witness passes the probe while the suspect fails. DESIGN.md explains the rules.
 //
-// A process is a node or a stateless broker. It is stale if its copy of the cluster's metadata lags behind. A round passes, fails, or
-// is impaired, which is in between. An unhealthy broker leaves service, which moves its clients to other brokers, and returns after
-// staying healthy for a period called its probation.
+// A process is a node or a stateless broker. A stale process has a lagging copy of the cluster's metadata. A round passes, fails, or is
+// impaired, which is in between. An unhealthy broker leaves service, which moves the clients to other brokers, and returns after staying
+// healthy for a period called the probation. Each process reports its rounds to the Raft leader, which responds with a [Verdict].
 package outlier
 
 import (
@@ -35,19 +35,19 @@ func (r Round) age() time.Duration { return time.Duration(r.AgeMs) * time.Millis
 const (
 	// Attempts is the number of objects in a small round.
 	Attempts = 16
-	// RoundsNeeded is the number of consecutive rounds that the suspect must fail and a witness must pass. It makes a wrong verdict
-	// negligibly rare when requests fail at random for all processes.
+	// RoundsNeeded is the number of consecutive rounds that the suspect must fail and a witness must pass. The repetition makes a wrong
+	// verdict negligibly rare when requests fail at random for all processes.
 	RoundsNeeded = 3
 )
 
 // Tally counts the outcomes of a round's attempts. Each finished attempt is counted under exactly one outcome.
 type Tally struct {
-	Attempts                     int // the number of attempts that have started
+	Attempts                     int // the number of started attempts
 	Quick, Slow, Failed          int
 	ThrottledPuts, ThrottledGets int
 }
 
-// Result returns the result of the round, or Pending while the remaining attempts could still change the result. A store that throttles is
+// Result returns the result of the round, or Pending while the remaining attempts could still change the result. A throttling store is
 // still working, so failing a round takes more throttled attempts than errors. A round passes if at most one attempt in 16 was not quick.
 // It fails if half of the attempts failed, or if three quarters either failed or were throttled in the same direction (PUT or GET).
 func (t Tally) Result() string {
@@ -64,7 +64,7 @@ func (t Tally) Result() string {
 	return Impaired
 }
 
-// Evidence holds one process's measurements of its path to the object store.
+// Evidence holds one process's measurements of the path to the object store.
 type Evidence struct {
 	// Rounds are the probe rounds of the last Window, newest first.
 	Rounds []Round
@@ -72,7 +72,7 @@ type Evidence struct {
 	Stuck time.Duration
 }
 
-// concluded returns the finished rounds of one size, newest first. It omits an impaired round that directly follows a failed round: the
+// concluded returns the finished rounds of one size, newest first. An impaired round directly after a failed round is omitted: the
 // improvement may be chance, and must not end a streak of failures.
 func (e Evidence) concluded(large bool) (rounds []Round) {
 	all := slices.DeleteFunc(slices.Clone(e.Rounds), func(r Round) bool { return r.Large != large || r.Result == Pending })
@@ -107,7 +107,7 @@ const (
 func (e Evidence) IsStuck() bool { return e.Stuck >= Limit }
 
 // DoubtsSmall reports whether the newest finished small round has failed, or a newer small round has been pending for Quick or longer. The
-// pending round is ignored if the finished round was impaired, because rounds are always late on a store that is known to be slow.
+// pending round is ignored if the finished round was impaired, because rounds are always late on a store known to be slow.
 func (e Evidence) DoubtsSmall() bool {
 	concluded := e.concluded(small)
 	if len(concluded) > 0 && concluded[0].Result != Passed {
@@ -119,11 +119,10 @@ func (e Evidence) DoubtsSmall() bool {
 	})
 }
 
-// Doubts reports whether the process may be about to fail: its newest small round has failed or is overdue, or its real transfers are
-// stuck.
+// Doubts reports whether the process may be about to fail: the newest small round has failed or is overdue, or real transfers are stuck.
 func (e Evidence) Doubts() bool { return e.DoubtsSmall() || e.IsStuck() }
 
-// FailsSmall reports whether at least the newest RoundsNeeded small rounds have failed, and that streak began at least SickAfter ago.
+// FailsSmall reports whether at least the newest RoundsNeeded small rounds have failed, and the streak began at least SickAfter ago.
 func (e Evidence) FailsSmall() bool {
 	failed := e.streak(small, Failed)
 	return len(failed) >= RoundsNeeded && failed[len(failed)-1].age() >= SickAfter
@@ -149,9 +148,9 @@ func (e Evidence) passes(large bool, rounds int, within time.Duration) bool {
 	return len(passed) >= rounds && passed[rounds-1].age() <= within
 }
 
-// PassesSmall reports whether RoundsNeeded consecutive small rounds have passed within the period. It returns false for a process that is
-// in doubt now, or has failed a small round within MinProbation. When an outage of all processes ends, one process notices first. If that
-// process counted as a witness, the others would leave service just as the store recovers.
+// PassesSmall reports whether RoundsNeeded consecutive small rounds have passed within the period. The result is false for a process that
+// is in doubt now, or has failed a small round within MinProbation. When an outage of all processes ends, some process notices first. If
+// the first process counted as a witness, the others would leave service just as the store recovers.
 func (e Evidence) PassesSmall(within time.Duration) bool {
 	isRecentFailure := func(r Round) bool { return !r.Large && r.Result == Failed && r.age() < MinProbation }
 	return e.passes(small, RoundsNeeded, within) && !slices.ContainsFunc(e.Rounds, isRecentFailure) && !e.Doubts()
@@ -174,8 +173,8 @@ func (e Evidence) isWitnessFor(unhealthy Evidence) bool {
 	return unhealthy.FailsLarge() && e.PassesSmall(unhealthy.Stuck) && e.PassesLarge(RoundsNeeded, unhealthy.Stuck)
 }
 
-// passedLargeBefore reports whether e passed a large round that began while the unhealthy process was stuck, and before the latest
-// failed large round of that process began.
+// passedLargeBefore reports whether e passed a large round that began while the unhealthy process was stuck, and before the unhealthy
+// process's latest failed large round began.
 func (e Evidence) passedLargeBefore(unhealthy Evidence) bool {
 	failed := unhealthy.streak(large, Failed)
 	isBetween := func(r Round) bool { return r.age() <= unhealthy.Stuck && r.age() >= failed[0].age() }

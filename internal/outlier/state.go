@@ -19,13 +19,11 @@ func (s State) IsOut() bool { return s == Out || s == Probation }
 
 // Condition is a process's assessment of its own health.
 type Condition struct {
-	// InDoubt means that something may be wrong. Sick means that the broker is unhealthy, and other brokers would serve its clients
-	// better.
+	// InDoubt means that something may be wrong. Sick means that the broker is unhealthy, and other brokers would serve the clients better.
 	InDoubt, Sick bool
 	// Recovered means that the fault that took the broker out of service has ended.
 	Recovered bool
-	// WrongStore means that the process's object store was rejected at startup. Any records that the broker accepted would be
-	// unreadable.
+	// WrongStore means that the process's object store was rejected at startup. Any records accepted by the broker would be unreadable.
 	WrongStore bool
 	// HasJobs means that members of share groups hold locks at the broker.
 	HasJobs bool
@@ -37,7 +35,7 @@ type Standing struct {
 
 	enteredAt  time.Time // when the broker entered the current state
 	doubtedAt  time.Time // when the broker last left the state Serving
-	returnedAt time.Time // when the broker last returned to service; zero if it never has
+	returnedAt time.Time // when the broker last returned to service; zero before the first return
 	probation  time.Duration
 }
 
@@ -62,8 +60,9 @@ func (s Standing) Next(now time.Time, c Condition, v *Verdict) Standing {
 }
 
 // nextState returns the state that follows s.State. A broker in doubt becomes a Suspect. An unhealthy suspect starts Leaving once the
-// leader reports a successor, and is Out when its share groups' jobs have ended or are overdue. A recovered broker returns to Serving
-// after its Probation. A broker that is out of service returns immediately if no other broker can serve its clients. v may be nil.
+// leader reports a successor, and is Out when the jobs (locks held by members of share groups) have ended or are overdue. A recovered
+// broker returns to Serving after the Probation. A broker out of service returns immediately if no other broker can serve the clients. A
+// broker whose object store was rejected at startup is always Out. v may be nil.
 func (s Standing) nextState(now time.Time, c Condition, v *Verdict) State {
 	mayLeave := c.Sick && v != nil && v.HasSuccessor
 	if c.WrongStore {

@@ -59,7 +59,8 @@ func TestChangesAreArchivedWithinTheIntervalAndIdlenessPutsNothing(t *testing.T)
 			c.Archive.Interval, c.Node.CheckpointInterval = 10*time.Millisecond, time.Millisecond
 		})
 		n.mustWrite()
-		// The state's index may be that of a later checkpoint, which is not archived by itself. Its digest is that of the write.
+		// The state's index may be the index of a later checkpoint, which alone causes no upload. The state still has the digest from after
+		// the write.
 		written := n.meta().Digest.String()
 		eventually(t, func() bool {
 			reached, err := replay(t, archive.Source{Objects: objects})
@@ -132,7 +133,7 @@ func TestNothingIsDeletedWhileTheArchiveFails(t *testing.T) {
 	})
 }
 
-// The floor goes by index, so a file that was marked after it stays even if its mark is older.
+// The floor goes by index, so a file marked at an index above the floor stays, even if the mark's time is older.
 func TestFilesMarkedAfterTheFloorStay(t *testing.T) {
 	simtime.Run(t, func(t *testing.T) {
 		n := startOwner(t, newBucket())
@@ -274,7 +275,7 @@ func TestArchiveKeysAreNeitherOrphansNorFiles(t *testing.T) {
 	})
 }
 
-// A base may be ahead of the segments when its leader dies.
+// A base may be ahead of the segments when the leader dies.
 func TestTheNextLeaderArchivesEntriesBelowTheLastBase(t *testing.T) {
 	simtime.Run(t, func(t *testing.T) {
 		objects := newBucket()
@@ -316,7 +317,7 @@ func TestDataDirectoryFromACopyDoesNotExtendTheArchive(t *testing.T) {
 		archived := n.meta().Digest.String()
 		require.NoError(t, n.Close())
 
-		for range 2 { // first the archive is ahead of the log; then the log has passed it
+		for range 2 { // first the archive is ahead of the log; then the log has passed the archive
 			n = start(t, stale)
 			n.files = int(n.highWatermark()) + 100
 			for range 10 {

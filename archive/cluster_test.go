@@ -39,13 +39,12 @@ var (
 	errRefused = errors.New("refused by the test")
 )
 
-// record is the content of each object: a record batch of one offset, since a mirror compares its checksum.
+// record is the content of each object: a record batch of one offset, since a mirror verifies the batch's checksum.
 var record = recordbatch.AppendGap(nil, 1)
 
 const recordBytes = recordbatch.HeaderBytes
 
-// view is one process's access to a shared store. It records the archive's requests, and runs a hook before each put,
-// get and stat.
+// view is one process's access to a shared store. A view records the archive's requests, and runs a hook before each put, get and stat.
 type view struct {
 	objectstore.Store
 	mu     sync.Mutex
@@ -134,7 +133,7 @@ func (v *view) keys(t testing.TB, part string) (keys []string) {
 	return keys
 }
 
-// node is a server with what the tests do to it.
+// node is a server with helper methods for the tests.
 type node struct {
 	*server.Server
 	t       testing.TB
@@ -181,14 +180,14 @@ func startOwner(t testing.TB, objects *view, changes ...func(*server.Config)) *n
 	c.Registry = prometheus.NewRegistry()
 	n := start(t, c)
 	n.awaitFirstCleaning()
-	n.config.Registry = nil // a restart registers its metrics again
+	n.config.Registry = nil // a restart registers the metrics again
 	n.createTopic()
 	n.mustRun("archiver")
 	return n
 }
 
-// awaitFirstCleaning waits for the cycle that the file cleaner of a new leader runs unasked. If it came late, it would raise the
-// floor in the middle of a test.
+// awaitFirstCleaning waits for the cycle that the file cleaner of a new leader runs automatically. A late cycle would raise the floor in
+// the middle of a test.
 func (n *node) awaitFirstCleaning() {
 	eventually(n.t, func() bool {
 		families, err := n.config.Registry.Gather()

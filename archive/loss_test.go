@@ -28,7 +28,7 @@ func lossOf(t *testing.T, objects *view, toIndex uint64) *archive.Loss {
 	return loss
 }
 
-// requireNewestComplete compares the search with a replay of every index from its result on.
+// requireNewestComplete compares the search with a replay of every index from the search's result on.
 func requireNewestComplete(t *testing.T, objects *view, loss *archive.Loss) {
 	require.NotNil(t, loss.Complete)
 	require.Nil(t, lossOf(t, objects, loss.Complete.Index))

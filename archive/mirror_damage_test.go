@@ -132,7 +132,7 @@ func TestAClusterRunsOnItsCopyOnlyAfterAForcedClaim(t *testing.T) {
 	})
 }
 
-// damageOneDownload fails some downloads of an object, and damages the next one.
+// damageOneDownload fails some downloads of an object, and corrupts the next download.
 func (v *view) damageOneDownload(t *testing.T, key string, failures int64) {
 	var gets atomic.Int64
 	v.hook(func(verb, asked string) error {
@@ -268,7 +268,7 @@ func TestTheLagGrowsWhileTheSourcesArchiveHasStalled(t *testing.T) {
 	})
 }
 
-// content returns that of an object in the copy.
+// content returns the bytes of an object in the copy.
 func (m *mirrored) content(key string) []byte {
 	content, err := objectstore.GetRange(m.Context(), m.target.Store, key, 0, recordBytes)
 	require.NoError(m, err)

@@ -92,7 +92,7 @@ func (m *rebuilding) nextKey(directory string) string {
 	return fmt.Sprintf("%s/%s%013d-%016x/%010d", m.owner.id(), directory, 1, 1, m.owner.files)
 }
 
-// distinctBatch differs from all other record batches, also in the bytes that its checksum omits.
+// distinctBatch differs from all other record batches, also in the bytes that the batch's checksum omits.
 func (m *rebuilding) distinctBatch() []byte {
 	return batchtest.Of(1, func(b *kmsg.RecordBatch) {
 		b.FirstOffset = int64(m.owner.files)
@@ -245,7 +245,7 @@ func TestMirrorRebuildsGatheredObjectsFromTheState(t *testing.T) {
 	})
 }
 
-// The log does not describe the rows of a rejected item, although the object contains them.
+// The log does not describe the rows of a rejected item, although the object contains the rows.
 func TestMirrorDownloadsThePartThatTheLogDoesNotDescribe(t *testing.T) {
 	runRebuilding(t, func(m *rebuilding) {
 		m.owner.files = 1 // the first row has the timestamp type CreateTime

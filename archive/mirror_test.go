@@ -68,7 +68,7 @@ func (m *mirrored) mustOnce() archive.MirrorReport {
 	return report
 }
 
-// run starts a mirror, whose error the result returns once it has stopped.
+// run starts a mirror, and returns a function that yields the mirror's error once the mirror has stopped.
 func (m *mirrored) run(r prometheus.Registerer) (stopped func() error) {
 	c := m.config()
 	c.Registerer = r

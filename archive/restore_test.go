@@ -50,7 +50,7 @@ func TestRestoreEndsTheRunningCluster(t *testing.T) {
 	})
 }
 
-// The restore runs while the old cluster is between its last look for the end and the commit of a floor.
+// The restore runs while the old cluster is between the last check for the ended marker and the commit of a floor.
 func TestRestoreDuringARaiseOfTheFloor(t *testing.T) {
 	simtime.Run(t, func(t *testing.T) {
 		objects := newBucket()
@@ -376,7 +376,7 @@ func TestKilledRestoreCanBeRepeated(t *testing.T) {
 	})
 }
 
-// A restore may wait at its question for hours. What it has replayed then says nothing of a newer owner's records.
+// A restore may wait at the confirmation prompt for hours. The replayed state then does not contain a newer owner's records.
 func TestRestoreThatWasOvertakenEndsNobody(t *testing.T) {
 	simtime.Run(t, func(t *testing.T) {
 		objects := newBucket()
@@ -405,7 +405,7 @@ func TestArchiveThatIsRemovedBeforeTheClaimStopsTheRestore(t *testing.T) {
 	})
 }
 
-// withOtherDigest changes the digest in a segment's object, and keeps its checksum valid.
+// withOtherDigest changes the digest in a segment's object, and keeps the object's checksum valid.
 func withOtherDigest(content []byte) []byte {
 	content = content[:len(content)-crc32.Size]
 	const headerBytes = 96 // which end with the digest

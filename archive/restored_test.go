@@ -20,7 +20,7 @@ import (
 	"github.com/cpnode/cpnode/test/simtime"
 )
 
-// recoverCopy stops n, recovers a copy of its data directory, and starts n again.
+// recoverCopy stops n, recovers a copy of n's data directory, and starts n again.
 func recoverCopy(t *testing.T, n *node) (restarted *node, recovered server.Config) {
 	require.NoError(t, n.Close())
 	recovered = configOf(t, n.objects.another())

@@ -32,7 +32,7 @@ func (v *view) spoil(t testing.TB, key string, change func([]byte) []byte) {
 
 func emptied([]byte) []byte { return nil }
 
-// flipped changes several bytes, since a compressed stream with one other bit can have the same content.
+// flipped changes several bytes, since a compressed stream with a single flipped bit can decompress to the same content.
 func flipped(content []byte) []byte {
 	for i := range 8 {
 		content[len(content)/2+i] ^= 0xff

@@ -28,7 +28,7 @@ var corruptions = map[string]error{
 	"timeout":   failure(objectstore.CauseTimeout),
 }
 
-// failDownloads fails the downloads of an object until it is put again.
+// failDownloads fails the downloads of an object until the object is uploaded again.
 func (v *view) failDownloads(key string, err error) (isReplaced *atomic.Bool) {
 	isReplaced = new(atomic.Bool)
 	v.hook(func(verb, asked string) error {

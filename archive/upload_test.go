@@ -49,7 +49,7 @@ func TestArchiveEndsBeforeAnUploadThatWasOvertaken(t *testing.T) {
 		require.Greater(t, reached.BeyondGap, reached.Index)
 		n.requireLag()
 
-		// The next leader fills the gap from its log, and needs no base for it.
+		// The next leader fills the gap from the Raft log, and needs no new base.
 		require.NoError(t, n.Close())
 		objects.hook(nil)
 		bases := objects.putCount("/complete-")

@@ -10,7 +10,7 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// A merge job transposes its inputs: each output has a row of each input.
+// A merge job transposes the inputs: each output has a row of each input.
 func TestGroupReadsEachInputOnce(t *testing.T) {
 	const inputs, outputs, rowBytes = 100, 4, 8 << 10
 	known := newChecksums()

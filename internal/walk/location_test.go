@@ -17,7 +17,7 @@ import (
 	"github.com/cpnode/cpnode/objectstore"
 )
 
-// unlistingStore serves all of its objects, but omits some from its listings, which are in reverse order.
+// unlistingStore serves all objects, but omits some from listings, which are in reverse order.
 type unlistingStore struct {
 	objectstore.Store
 	isOmitted func(objectstore.Object) bool

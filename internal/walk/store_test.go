@@ -35,7 +35,7 @@ var (
 	errDenied   = failure(objectstore.CauseDenied)
 )
 
-// fault decides about a request for a span of an object, which is empty for HEAD. It returns how many bytes are sent before the error.
+// fault decides about a request for a span of an object, which is empty for HEAD. The result is how many bytes are sent before the error.
 type fault func(key string, s span) (sent int64, _ error)
 
 // corrupt fails the requests that touch some bytes of the objects.

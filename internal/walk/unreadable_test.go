@@ -161,7 +161,7 @@ func TestARepairFindsTheObjectsOfAFailedDisk(t *testing.T) {
 	}
 }
 
-// withoutKey omits a key from its listings.
+// withoutKey omits a key from listings.
 type withoutKey struct {
 	objectstore.Store
 	key string

@@ -14,20 +14,20 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// newACLs is the input of create-acls. It describes one ACL per operation.
+// newACLs is the input of create-acls, and describes one ACL per operation.
 type newACLs struct {
 	// Principal is NAME, User:NAME or Group:NAME.
 	Principal    string             `json:"principal"`
 	Permission   string             `json:"permission"`
 	Operations   []access.Operation `json:"operations"`
 	ResourceType string             `json:"resource_type"`
-	// Resource is NAME, PREFIX* or *. It is ignored for the cluster.
+	// Resource is NAME, PREFIX* or *, and is ignored for the cluster.
 	Resource string `json:"resource"`
 	// Host is empty for all hosts.
 	Host string `json:"host"`
 }
 
-// request validates the input, and converts it to a request with one ACL for each distinct operation.
+// request validates the input, and converts the input to a request with one ACL for each distinct operation.
 func (in *newACLs) request() (*ops.CreateAclsRequest, error) {
 	allowed := acladmin.OperationsOn[in.ResourceType]
 	switch {
@@ -58,7 +58,7 @@ func (in *newACLs) request() (*ops.CreateAclsRequest, error) {
 	return request, acladmin.Validate(request.ACLs, "principal")
 }
 
-// createACLs plans the creation of the requested ACLs that do not exist yet, with warnings about likely mistakes.
+// createACLs plans the creation of each requested ACL that does not exist yet, with warnings about likely mistakes.
 func createACLs(ctx context.Context, s *session, in *newACLs) (*plan, error) {
 	request, err := in.request()
 	if err != nil {
@@ -95,7 +95,7 @@ func createACLs(ctx context.Context, s *session, in *newACLs) (*plan, error) {
 	return p, nil
 }
 
-// deleteACL plans the deletion of one ACL. It warns if the caller or a broker may lose access.
+// deleteACL plans the deletion of one ACL, with a warning if the caller or a broker may lose access.
 func deleteACL(ctx context.Context, s *session, acl *ops.ACL) (*plan, error) {
 	present, err := s.plane.DescribeAcls(ctx, &ops.DescribeAclsRequest{Principal: acl.Principal})
 	if err != nil {
@@ -122,8 +122,8 @@ func deleteACL(ctx context.Context, s *session, acl *ops.ACL) (*plan, error) {
 	return p, nil
 }
 
-// lockoutWarnings warns if a change could remove the caller's own permission to manage ACLs. permission is Allow when acls are about to be
-// deleted, and Deny when they are about to be created.
+// lockoutWarnings warns if a change could remove the caller's own permission to manage ACLs. permission selects the dangerous ACLs: Allow
+// when acls are about to be deleted, and Deny when acls are about to be created.
 func (s *session) lockoutWarnings(ctx context.Context, acls []ops.ACL, permission string) []string {
 	caller := s.user.Principal()
 	affectsCaller := func(acl ops.ACL) bool {
@@ -153,8 +153,8 @@ func previewACLs(acls []ops.ACL, warnings []string) *plan {
 	return p
 }
 
-// describeAccessChange returns the error of a rejected ACL change, or else the message done, extended by the nodes that have not applied
-// the change yet.
+// describeAccessChange returns the error of a rejected ACL change. Otherwise the result is the success message done, followed by the names
+// of any nodes that have not applied the change yet.
 func describeAccessChange(change *ops.AccessChange, done string) (string, error) {
 	if change.Error != ops.None {
 		return "", errors.New(change.Message)

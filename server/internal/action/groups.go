@@ -27,7 +27,7 @@ type groupReset struct {
 	ShiftBy string `json:"shift_by"`
 }
 
-// options validates the input of an offset reset, and converts it to the Kafka client's options.
+// options validates the input of an offset reset, and converts the input to the Kafka client's options.
 func (in *groupReset) options() (o kafkaclient.ResetOptions, err error) {
 	o.Group = in.Group
 	if in.Topic != "" {
@@ -80,8 +80,8 @@ func resetGroup(ctx context.Context, s *session, in *groupReset) (*plan, error) 
 	return p, nil
 }
 
-// previewReset returns a plan whose preview shows each partition's committed offset and new offset. A reset counts as destructive unless it
-// creates the group.
+// previewReset returns a plan whose preview shows each partition's committed offset and new offset. A reset counts as destructive unless
+// the reset creates the group.
 func previewReset(reset *kafkaclient.Reset) *plan {
 	p := &plan{facts: []any{reset.NewGroup}}
 	p.Question, p.Destructive = "Reset the offsets of "+reset.Scope()+"?", !reset.NewGroup

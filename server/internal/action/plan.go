@@ -35,8 +35,8 @@ type Preview struct {
 	Confirmation Confirmation `json:"confirmation"`
 }
 
-// Confirmation identifies a plan. It is not a secret and grants no permission: a user who forges a confirmation skips only their own
-// preview.
+// Confirmation identifies a plan. A confirmation is not a secret and grants no permission: a user who forges a confirmation skips only
+// their own preview.
 type Confirmation struct {
 	Digest  string `json:"digest"`
 	Offsets []byte `json:"offsets,omitempty"`
@@ -45,7 +45,7 @@ type Confirmation struct {
 // plan is a change that has been prepared but not applied.
 type plan struct {
 	Preview
-	// facts are the values on which the preview depends; a change in them invalidates a confirmation. They omit values that change
+	// facts are the values on which the preview depends; a change in a fact invalidates a confirmation. The facts omit values that change
 	// constantly, such as the size of a topic.
 	facts []any
 	// offsets are the offsets that apply commits. The end of a partition moves, so a confirmation restores the previewed offsets.
@@ -66,7 +66,8 @@ func (p *plan) acceptConfirmation(r *Request) bool {
 	return err == nil
 }
 
-// ask returns the plan's preview, with the confirmation that the user must send back.
+// ask returns the plan's preview, with the confirmation that the user must send back. Outdated is set if the request carried a confirmation
+// that no longer matches.
 func (p *plan) ask(r *Request) *Response {
 	offsets, _ := binary.Append(nil, binary.BigEndian, p.offsets) // a slice of int64 has no error
 	p.Question = cmp.Or(p.Question, "Continue?")

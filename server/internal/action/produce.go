@@ -39,7 +39,7 @@ type schemaChoice struct {
 	Message string `json:"message"`
 }
 
-// produce plans the writing of one record, which needs no confirmation. It records its own audit event, because the audit log does not
+// produce plans the writing of one record, which needs no confirmation. The plan records an audit event, because the audit log does not
 // record individual records from Kafka clients.
 func produce(ctx context.Context, s *session, in *record) (*plan, error) {
 	o, err := s.produceOptions(ctx, in)

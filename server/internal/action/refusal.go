@@ -11,7 +11,7 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// maxMessageBytes bounds an error message. It is large enough to list the fields that make a schema incompatible.
+// maxMessageBytes bounds an error message. The limit is large enough to list the fields that make a schema incompatible.
 const maxMessageBytes = 4000
 
 // withoutFlags removes references to command-line flags from the errors of code that is shared with the command line.

@@ -1,12 +1,12 @@
 // Package action performs the changes that a user requests in the web UI.
 //
-// The package checks no permissions and writes no state itself. It runs the command line's code as the requesting user: topics and ACLs go
-// through the control plane's operations, records and groups through the node's broker, and schemas through the registry's REST API. An
-// action therefore has the same guards, quotas and audit events as the equivalent command.
+// The package checks no permissions and writes no state itself. The package runs the command line's code as the requesting user: topics and
+// ACLs go through the control plane's operations, records and groups through the node's broker, and schemas through the registry's REST
+// API. An action therefore has the same guards, quotas and audit events as the equivalent command.
 //
 // A request is first prepared, which yields a plan. A plan that has a question or a warning is applied only if the request carries the
-// [Confirmation] of an equal plan. The node keeps no state between the preview request and the confirming request.
-// A plan's facts are the values on which its preview depends. If they change before the user confirms, the user is asked again.
+// [Confirmation] of an equal plan. The node keeps no state between the preview request and the confirming request. A plan's facts are the
+// values on which its preview depends. If the facts change before the user confirms, the user is asked again.
 package action
 
 import (
@@ -40,11 +40,11 @@ const (
 // Config holds the facilities of a node that actions use.
 type Config struct {
 	ReadOnly bool
-	// Dial connects to the node's broker as a user. It is nil on a node without a Kafka listener.
+	// Dial connects to the node's broker as a user. Dial is nil on a node without a Kafka listener.
 	Dial func(*access.Identity) (net.Conn, error)
 	// Schemas is nil on a node without a schema registry.
 	Schemas *schemaview.View
-	// Audit records a user's event. Only actions that produce records need it, because the audit log does not record individual records
+	// Audit records a user's event. Only actions that produce records need Audit, because the audit log does not record individual records
 	// from Kafka clients.
 	Audit func(*access.Identity, access.AuditEvent)
 	// Viewer returns what a user may see and do.
@@ -129,8 +129,8 @@ func (r *Runner) offer() offer {
 	return o
 }
 
-// Act implements api.Console.Act. It returns a preview of the named action, or applies the action if it is confirmed or needs no
-// confirmation.
+// Act implements api.Console.Act. Act returns a preview of the named action, or applies the action if the action is confirmed or needs no
+// confirmation. plane runs the control plane's operations as the user by.
 func (r *Runner) Act(ctx context.Context, by *access.Identity, plane *api.Operations, name string, body []byte) (any, error) {
 	k, known := kinds[name]
 	switch {
@@ -174,12 +174,12 @@ type userPlane struct {
 	viewerOf func(*access.Identity, *console.ViewerRequest) *console.Viewer
 }
 
-// Viewer returns what the user may see and do. It never fails.
+// Viewer returns what the user may see and do, and never fails.
 func (p userPlane) Viewer(_ context.Context, r *console.ViewerRequest) (*console.Viewer, error) {
 	return p.viewerOf(p.user, r), nil
 }
 
-// run prepares an action. It returns the preview if the user has yet to confirm the plan, and otherwise applies the plan.
+// run prepares an action. The response is the preview if the user has yet to confirm the plan, and otherwise run applies the plan.
 func (s *session) run(ctx context.Context, k kind, request *Request) (*Response, error) {
 	p, err := k.prepare(ctx, s, request.Input)
 	if err != nil && ctx.Err() != nil {

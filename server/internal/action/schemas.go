@@ -16,7 +16,7 @@ import (
 const noRegistry = "this node has no schema registry: set `schema.registry.addr`"
 
 // requireOwnRegistry returns why schemas cannot be registered, or "" if the node runs its own registry. An external registry is excluded
-// because it knows only the node's credentials, so every user would get the node's permissions.
+// because such a registry knows only the node's credentials, so every user would get the node's permissions.
 func requireOwnRegistry(c *Config) string {
 	switch {
 	case c.Schemas == nil:
@@ -36,8 +36,8 @@ type newSchema struct {
 	References []string `json:"references"`
 }
 
-// registerSchema plans the registration of a schema as a subject's next version. It fails if the subject already has the schema, or if the
-// schema is incompatible.
+// registerSchema plans the registration of a schema as a subject's next version. Planning fails if the subject already has the schema, or
+// if the schema is incompatible.
 func registerSchema(ctx context.Context, s *session, in *newSchema) (*plan, error) {
 	if in.Subject == "" {
 		return nil, errors.New("subject: is required")
@@ -67,6 +67,7 @@ func registerSchema(ctx context.Context, s *session, in *newSchema) (*plan, erro
 		p.Question = fmt.Sprintf("The schema is compatible with %s. Register it after version %d?", in.Subject, slices.Max(versions))
 	}
 	p.apply = func(ctx context.Context) (string, error) {
+		// The two -1 arguments let the registry choose the ID and the version.
 		id, err := registry.RegisterSchema(ctx, in.Subject, schema, -1, -1)
 		return fmt.Sprintf("The schema was registered in %s with the ID %d.", in.Subject, id), err
 	}

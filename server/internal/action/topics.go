@@ -51,8 +51,8 @@ func createTopic(ctx context.Context, s *session, in *newTopic) (*plan, error) {
 	return p, nil
 }
 
-// registryFor is a [schemaadmin.RegistryFor]. It returns a schema registry client for the user, or an error if the node has no registry or
-// the user may not see the subject.
+// registryFor is a [schemaadmin.RegistryFor]. registryFor returns a schema registry client for the user, or an error if the node has no
+// registry or the user may not see the subject.
 func (s *session) registryFor(subject string) (*sr.Client, error) {
 	if s.config.Schemas == nil {
 		return nil, errors.New(noRegistry)
@@ -69,6 +69,7 @@ func validate(topic ops.CreateTopic) error {
 	return (&ops.CreateTopicsRequest{Topics: []ops.CreateTopic{topic}}).Validate(ops.DefaultLimits())
 }
 
+// describeTopic describes a topic, and returns an error if the topic does not exist.
 func (s *session) describeTopic(ctx context.Context, r *ops.DescribeTopicRequest) (*ops.DescribeTopicResponse, error) {
 	t, err := s.plane.DescribeTopic(ctx, r)
 	if err == nil && t.Error != ops.None {
@@ -116,7 +117,7 @@ func alterTopic(ctx context.Context, s *session, in *topicChange) (*plan, error)
 	p.Question = strings.Join(strings.Fields(retentionLoss+" "+compactionLoss+" "+tableLoss+" Change topic "+t.TopicName+"?"), " ")
 	p.Destructive = lost > 0 || compactionLoss != "" || tableLoss != ""
 	// More records expire while the user reads the question, so a new confirmation is needed only if the loss changes by an order of
-	// magnitude.
+	// magnitude (the number of digits in lost).
 	p.facts = []any{t.TopicID, t.Config, p.Table, p.Warnings, lost > 0, len(fmt.Sprint(lost)), compactionLoss != ""}
 	p.apply = func(ctx context.Context) (string, error) {
 		_, err := topicadmin.Alter(ctx, s.plane, change, in.Unset)
@@ -125,7 +126,8 @@ func alterTopic(ctx context.Context, s *session, in *topicChange) (*plan, error)
 	return p, nil
 }
 
-// checkChange rejects a topic change that would remove partitions, that changes nothing, or that is invalid for the topic.
+// checkChange rejects a topic change that would remove partitions, changes nothing, or is invalid for the topic. t.Logs has one element per
+// existing partition, and a NumPartitions of 0 keeps the count.
 func checkChange(t *ops.DescribeTopicResponse, change ops.CreateTopic) error {
 	switch partitions := int(change.NumPartitions); {
 	case partitions != 0 && partitions < len(t.Logs):
@@ -136,7 +138,8 @@ func checkChange(t *ops.DescribeTopicResponse, change ops.CreateTopic) error {
 	return cmp.Or(validate(change), topicadmin.CheckSchemasTopic(&t.TopicInfo, change))
 }
 
-// changeTable returns the preview's table, with the current and the new value of each setting in the change.
+// changeTable returns the preview's table, with the current and the new value of each setting in the change. t.Logs has one element per
+// existing partition.
 func changeTable(t *ops.DescribeTopicResponse, change ops.CreateTopic) [][]string {
 	table := [][]string{{"Setting", "Now", "New"}}
 	if int(change.NumPartitions) > len(t.Logs) {
@@ -148,8 +151,8 @@ func changeTable(t *ops.DescribeTopicResponse, change ops.CreateTopic) [][]strin
 	return table
 }
 
-// changeWarnings returns the warnings about added partitions, and about config keys that have no effect. The latter do not apply to a
-// classic topic, whose brokers have local logs.
+// changeWarnings returns the warnings about added partitions, and about config keys that have no effect. A classic topic, whose records are
+// in brokers' local logs, gets no warnings about config keys.
 func changeWarnings(t *ops.DescribeTopicResponse, change ops.CreateTopic, unset []string) (warnings []string) {
 	warnings = topicadmin.GrowthWarnings(t, change.NumPartitions)
 	if t.Origin != store.OriginClassic.String() {
@@ -175,6 +178,8 @@ func deleteTopic(ctx context.Context, s *session, in *topicDeletion) (*plan, err
 	}
 	magnitude := bits.Len64(uint64(topicadmin.ByteSize(t))) // an active topic grows constantly, but rarely doubles
 	tableWarnings, table := topicadmin.TableStaysWarnings(ctx, s.plane, &t.TopicInfo)
+	// The user must confirm again if the topic, its Iceberg table, its partition count or its rough size changes, or if the deletion
+	// becomes permanent.
 	p := &plan{facts: []any{t.TopicID, table, t.Partitions, magnitude, strings.HasSuffix(outlook, topicadmin.Final)}}
 	p.Question = topicadmin.DeleteQuestion(t) + " " + outlook
 	p.Warnings = append(topicadmin.SchemasWarnings(t.TopicName), tableWarnings...)
@@ -197,7 +202,8 @@ type topicRestoration struct {
 	Name string `json:"name"`
 }
 
-// undeleteTopic plans the restoration of a deleted topic from the trash. It warns if deny ACLs on the old name would not cover a new name.
+// undeleteTopic plans the restoration of a deleted topic from the trash. The plan warns if deny ACLs on the old name would not cover a new
+// name.
 func undeleteTopic(ctx context.Context, s *session, in *topicRestoration) (*plan, error) {
 	t, err := s.describeTopic(ctx, &ops.DescribeTopicRequest{TopicID: in.ID})
 	if err != nil {

@@ -21,14 +21,14 @@ const (
 	rotatedSuffix = ".20060102T150405.000Z"
 )
 
-// file appends to the file at path. It reopens the path for each write, so another program may rename, truncate or delete the file at any
+// file appends to the file at path. The path is reopened for each write, so another program may rename, truncate or delete the file at any
 // time, and several processes may share the file.
 type file struct {
 	path     string
 	maxBytes int64
 }
 
-// CheckPath returns an error if path is not a valid destination for the log. It creates nothing.
+// CheckPath returns an error if path is not a valid destination for the log, and creates nothing.
 func CheckPath(path string) error {
 	if path == "" || path == Stdout {
 		return nil
@@ -46,7 +46,7 @@ func CheckPath(path string) error {
 	return err
 }
 
-// Write appends lines, and then rotates the file if it is full. Rotating afterwards ensures that no line is split between two files.
+// Write appends lines, and then rotates the file if the file is full. Rotating afterwards ensures that no line is split between two files.
 func (f *file) Write(lines []byte) (int, error) {
 	out, err := f.open()
 	if err != nil {
@@ -65,7 +65,7 @@ func (f *file) Write(lines []byte) (int, error) {
 }
 
 // removeTornLine truncates a partial line that a failed write has left, for example on a full disk, because the line would break JSON
-// readers. It returns the number of bytes removed, which is 0 if another process has appended in the meantime.
+// readers. The result is the number of bytes removed, which is 0 if another process has appended in the meantime.
 func removeTornLine(out *os.File, written []byte) int {
 	torn := len(written) - (bytes.LastIndexByte(written, '\n') + 1)
 	end, seekErr := out.Seek(0, io.SeekCurrent)
@@ -76,7 +76,7 @@ func removeTornLine(out *os.File, written []byte) int {
 	return torn
 }
 
-// endsInsideLine reports whether the file ends with a partial line, as it may after a crash.
+// endsInsideLine reports whether the file ends with a partial line, as can happen after a crash.
 func (f *file) endsInsideLine() bool {
 	in, err := os.Open(f.path)
 	if err != nil {
@@ -91,7 +91,7 @@ func (f *file) endsInsideLine() bool {
 	return err == nil && last[0] != '\n'
 }
 
-// open opens the file for appending, and creates the file and its directory if they are missing.
+// open opens the file for appending, and creates the file and the directory if necessary.
 func (f *file) open() (*os.File, error) {
 	const flags = os.O_WRONLY | os.O_APPEND | os.O_CREATE | syscall.O_NONBLOCK // a named pipe without a reader would block
 	out, err := os.OpenFile(f.path, flags, 0o640)

@@ -43,7 +43,7 @@ type line struct {
 	Count    int    `json:"count,omitempty"`
 }
 
-// lineOf converts an event to a log line. It truncates long fields, and removes credentials from the outcome.
+// lineOf converts an event to a log line. Long fields are truncated, and credentials are removed from the outcome.
 func lineOf(e *access.AuditEvent) line {
 	return line{
 		Event:    string(e.Kind),
@@ -74,8 +74,8 @@ func (l line) encode(process string, now time.Time) []byte {
 	return append(escapeUnprintable(text), '\n')
 }
 
-// escapeUnprintable escapes characters that JSON allows in a string but that a terminal would interpret or hide: DEL, the C1 controls, and
-// bidirectional overrides.
+// escapeUnprintable escapes characters that are valid in a JSON string, but that a terminal would interpret or hide: DEL, the C1 controls,
+// and bidirectional overrides.
 func escapeUnprintable(text []byte) []byte {
 	isUnprintable := func(r rune) bool { return !unicode.IsPrint(r) }
 	if !bytes.ContainsFunc(text, isUnprintable) {

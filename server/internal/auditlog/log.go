@@ -62,7 +62,7 @@ func newLog(to io.Writer, process string, logger *slog.Logger) *Log {
 	return l
 }
 
-// Start writes the first line. It returns an error if the file cannot be written. Call it once.
+// Start writes the first line, and returns an error if the file cannot be written. Call Start once.
 func (l *Log) Start(version string) error {
 	text := line{Event: eventStart, Details: version}.encode(l.process, time.Now())
 	to := io.Writer(l.out) // a blocked standard output must not keep the process from starting
@@ -81,14 +81,14 @@ func (l *Log) Start(version string) error {
 	return nil
 }
 
-// Close writes the remaining counts and the last line, if the log was started. It is idempotent, and never fails.
+// Close writes the remaining counts and the last line, if the log was started. Close is idempotent, and never fails.
 func (l *Log) Close() error {
 	l.stop()
 	l.running.Wait()
 	return nil
 }
 
-// run writes the summaries after each interval. When ctx ends, it writes the stop line and flushes the output.
+// run writes the summaries of repeated events after each interval. When ctx ends, run writes the stop line and flushes the output.
 func (l *Log) run(ctx context.Context) {
 	for ctx.Err() == nil {
 		_ = sleep.For(ctx, interval) // the last interval ends early
@@ -102,13 +102,14 @@ func (l *Log) run(ctx context.Context) {
 }
 
 // Record logs an event. A successful change is always written. A repeated event is only counted, and other events are dropped while the
-// buffer is half full.
+// output buffer is at least half full, which reserves the rest for changes.
 func (l *Log) Record(e access.AuditEvent) {
 	switch {
 	// The event itself reports that the caller has dropped events at a limit.
 	case e.Kind == access.AuditDropped:
 		l.limited.Add(1)
 		l.write(lineOf(&e))
+	// A client's first use of a topic in an hour is already deduplicated, so the event bypasses l.repeats.
 	case isTopicUse(&e):
 		l.writeIfCapacity(lineOf(&e))
 	// A change that has succeeded, at least in part. Routine marks the events that applications cause all the time.
@@ -128,7 +129,7 @@ func isTopicUse(e *access.AuditEvent) bool {
 // Dropped returns the number of events that were neither written nor counted as a repetition.
 func (l *Log) Dropped() int64 { return l.limited.Load() + l.out.Dropped() }
 
-// endInterval writes the summaries of repeated events and the counts of dropped events.
+// endInterval writes a summary line for each repeated event, and the counts of dropped events.
 func (l *Log) endInterval() {
 	repeated, dropped := l.repeats.endInterval()
 	for _, summary := range repeated {
@@ -138,7 +139,7 @@ func (l *Log) endInterval() {
 		l.limited.Add(int64(notice.Count))
 		l.write(notice)
 	}
-	// Report the events that were dropped while the buffer was half full, now that it has capacity again.
+	// Report the events that were dropped while the buffer was half full, now that the buffer has capacity again.
 	if l.hasCapacity() && l.unreported.Load() > 0 {
 		l.write(gapOf(int(l.unreported.Swap(0))))
 	}
@@ -149,7 +150,7 @@ func (l *Log) write(entry line) { _, _ = l.out.Write(entry.encode(l.process, tim
 
 func (l *Log) hasCapacity() bool { return l.out.Buffered() < bufferBytes/2 }
 
-// writeIfCapacity writes a line unless the buffer is half full, in which case the line's events are counted as dropped.
+// writeIfCapacity writes a line unless the buffer is at least half full, in which case the line's events are counted as dropped.
 func (l *Log) writeIfCapacity(entry line) {
 	if l.hasCapacity() {
 		l.write(entry)

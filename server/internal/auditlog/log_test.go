@@ -86,7 +86,7 @@ func TestRepetitionsAreCountedButChangesAreNot(t *testing.T) {
 			l.Record(repeated)
 		}
 		l.endInterval()
-		l.Record(denial("User:bob", 0)) // the series goes on
+		l.Record(denial("User:bob", 0)) // the series continues
 		l.endInterval()
 		l.endInterval()
 		require.Empty(t, l.repeats.classes[class{access.AuditDenial, true}].ofClient)
@@ -248,7 +248,7 @@ func TestFileIsRotatedAndFollowsOthersRotation(t *testing.T) {
 	require.NoError(t, os.Rename(f.path, f.path+".1"))
 	for i := range maxRotatedFiles + 2 {
 		write(fmt.Sprintf("long line %d\n", i))
-		time.Sleep(2 * time.Millisecond) // for another name
+		time.Sleep(2 * time.Millisecond) // so that the next rotated file gets a different name
 	}
 	write("last\n")
 	entries, err := os.ReadDir(dir)

@@ -61,7 +61,7 @@ func (r *repeats) admit(e access.AuditEvent) bool {
 	hash := maphash.Comparable(r.seed, e)
 	of := class{e.Kind, e.Outcome != access.AuditOK}
 	from := client{e.User, e.Address}
-	// After a failed authentication, the client could claim a different user name each time, so only its address identifies it.
+	// After a failed authentication, the client could claim a different user name each time, so only the address identifies the client.
 	if of == (class{access.AuditLogin, true}) {
 		from.user = ""
 	}
@@ -109,7 +109,8 @@ func (r *repeats) endInterval() (repeated, dropped []line) {
 	return repeated, dropped
 }
 
-// takeRepeated yields a summary line for each series that was repeated and resets its count. It deletes the other series.
+// takeRepeated yields a summary line for each series (a run of equal events) that was repeated in this interval, and resets the series'
+// count. A series without a repetition has ended, and is deleted.
 func (t *tally) takeRepeated(yield func(line) bool) {
 	for hash, s := range t.series {
 		if s.latest.Count == 0 {

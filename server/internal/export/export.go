@@ -1,4 +1,4 @@
-// Package export converts the records of a search in the web UI to the JSON lines that `cpnode topic produce` reads. It checks no
+// Package export converts the records of a search in the web UI to the JSON lines that `cpnode topic produce` reads. The package checks no
 // permission.
 package export
 
@@ -40,8 +40,8 @@ type Exporter struct {
 // New returns an Exporter.
 func New(read Reader) *Exporter { return &Exporter{read: read, turn: make(chan struct{}, 1)} }
 
-// Export runs a search from its start, until it ends or reaches a limit. partitions is the partition count of the topic.
-// It sets the Limit, FieldBytes and Ranges of r.
+// Export runs a search from the beginning, until the search ends or the export reaches a limit. partitions is the partition count of the
+// topic. Export sets the Limit, FieldBytes and Ranges of r.
 func (e *Exporter) Export(ctx context.Context, r *console.RecordsRequest, partitions int) (*console.Export, error) {
 	select {
 	case e.turn <- struct{}{}:
@@ -87,8 +87,8 @@ type file struct {
 	size       int
 }
 
-// addPage adds the records of a page. It stops and sets Incomplete at the first record that cannot be exported in full, so that the file
-// has no gap.
+// addPage adds the records of a page. At the first record that cannot be exported in full, addPage stops and stores the reason in
+// Incomplete, so that the file has no gap.
 func (f *file) addPage(page *console.RecordsPage) {
 	for i := 0; i < len(page.Records) && f.Incomplete == ""; i++ {
 		switch r := &page.Records[i]; r.Kind {
@@ -107,7 +107,7 @@ func (f *file) addPage(page *console.RecordsPage) {
 	}
 }
 
-// add appends a record as a JSON line. It returns the reason if the record was not added, and otherwise "".
+// add appends a record as a JSON line. The result is "" on success, and otherwise the reason why the record was not added.
 func (f *file) add(r *console.Record) string {
 	if len(f.lines) == maxRecords {
 		return fmt.Sprintf("an export has at most %d records", maxRecords)
@@ -132,7 +132,8 @@ func (f *file) add(r *console.Record) string {
 	return ""
 }
 
-// recordOf converts a record of a page to a kgo.Record. isWhole reports whether the page has all bytes of the record.
+// recordOf converts a record of a page to a kgo.Record. isWhole reports whether the page has all bytes of the record, because a page
+// truncates large fields and long lists of headers.
 func recordOf(topic string, r *console.Record) (_ *kgo.Record, isWhole bool) {
 	isWhole = int64(len(r.Headers)) == r.HeaderCount
 	content := func(f console.Field) []byte {

@@ -22,7 +22,7 @@ type Settings struct {
 	Database, Region, AccountID, RoleARN, Endpoint string
 	// StoreRegion applies if neither Region nor the AWS environment has a region.
 	StoreRegion string
-	// Transport, if set, replaces the network and disables the AWS credential chain. The simulator uses it.
+	// Transport, if set, replaces the network and disables the AWS credential chain. The simulator sets Transport.
 	Transport http.RoundTripper
 }
 
@@ -39,7 +39,7 @@ type AWS struct {
 
 var _ Catalog = (*AWS)(nil)
 
-// NewAWS returns a catalog, and resolves its region. It makes no request, and does not look for credentials.
+// NewAWS returns a catalog, and resolves the catalog's region. NewAWS makes no request, and does not look for credentials.
 func NewAWS(ctx context.Context, s Settings) (*AWS, error) {
 	if s.Region == "" {
 		loaded, _ := config.LoadDefaultConfig(ctx) // the first request reports a broken profile
@@ -60,8 +60,8 @@ func (a *AWS) Target() Target {
 	return t
 }
 
-// loadConfig loads the AWS SDK's default config and credentials, and assumes the configured IAM role, if any. With a test Transport, it
-// uses dummy credentials instead.
+// loadConfig loads the AWS SDK's default config and credentials, and assumes the configured IAM role, if any. With a test Transport,
+// loadConfig uses dummy credentials instead.
 func (a *AWS) loadConfig(ctx context.Context) (aws.Config, error) {
 	s := &a.settings
 	if s.Transport != nil {
@@ -76,7 +76,8 @@ func (a *AWS) loadConfig(ctx context.Context) (aws.Config, error) {
 	return loaded, err
 }
 
-// connect returns the SDK client, creating it if necessary, after checking that credentials are available.
+// connect returns the SDK client, which is created on demand. If no credentials are available, connect fails and discards the client, so
+// that the next call rereads the credentials.
 func (a *AWS) connect(ctx context.Context) (*sdk.Client, error) {
 	client := a.client.Load()
 	if client == nil {
@@ -99,7 +100,8 @@ func (a *AWS) connect(ctx context.Context) (*sdk.Client, error) {
 	return client, nil
 }
 
-// call runs one request and classifies its error. If Glue reports that the table or database does not exist, call returns ifMissing.
+// call runs one request to Glue, and classifies the error. If Glue reports that the table or database does not exist, call returns
+// ifMissing. If AWS rejects the credentials, the client is discarded, so that the next call rereads the credentials.
 func (a *AWS) call(ctx context.Context, ifMissing error, request func(*sdk.Client) error) error {
 	client, err := a.connect(ctx)
 	if err != nil {
@@ -119,7 +121,7 @@ func (a *AWS) errNoDatabase() error {
 	return &rejection{fmt.Sprintf("the database %s does not exist; create it, or correct table.glue.database", a.Target())}
 }
 
-// Get implements Catalog.
+// Get implements Catalog, and returns nil without an error if the entry does not exist.
 func (a *AWS) Get(ctx context.Context, name string) (found *Entry, _ error) {
 	err := a.call(ctx, nil, func(client *sdk.Client) error {
 		out, err := client.GetTable(ctx, &sdk.GetTableInput{CatalogId: a.catalogID(), DatabaseName: &a.settings.Database, Name: &name})
@@ -131,7 +133,7 @@ func (a *AWS) Get(ctx context.Context, name string) (found *Entry, _ error) {
 	return found, err
 }
 
-// List implements Catalog.
+// List implements Catalog, and returns one page of the database's entries, with the token of the next page or "".
 func (a *AWS) List(ctx context.Context, token string) (entries []Entry, next string, _ error) {
 	err := a.call(ctx, a.errNoDatabase(), func(client *sdk.Client) error {
 		out, err := client.GetTables(ctx, &sdk.GetTablesInput{
@@ -149,7 +151,7 @@ func (a *AWS) List(ctx context.Context, token string) (entries []Entry, next str
 	return entries, next, err
 }
 
-// Create implements Catalog. It omits OpenTableFormatInput, which would make Glue write its own metadata file.
+// Create implements Catalog. The request omits OpenTableFormatInput, which would make Glue write a metadata file.
 func (a *AWS) Create(ctx context.Context, e *Entry) error {
 	return a.call(ctx, a.errNoDatabase(), func(client *sdk.Client) error {
 		input := &sdk.CreateTableInput{CatalogId: a.catalogID(), DatabaseName: &a.settings.Database, TableInput: inputOf(e)}
@@ -158,7 +160,8 @@ func (a *AWS) Create(ctx context.Context, e *Entry) error {
 	})
 }
 
-// Update implements Catalog. It sets SkipArchive, because a table would otherwise reach Glue's quota of table versions within a year.
+// Update implements Catalog. The request sets SkipArchive, because a table would otherwise reach Glue's quota of table versions within a
+// year.
 func (a *AWS) Update(ctx context.Context, e *Entry) error {
 	return a.call(ctx, ErrChanged, func(client *sdk.Client) error {
 		_, err := client.UpdateTable(ctx, &sdk.UpdateTableInput{

@@ -15,8 +15,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/credentials/processcreds"
 )
 
-// The error messages in this file are stored in the state, as table problems. They omit request IDs and ports, so that a repeated failure
-// has the same message and does not cause a new Raft log entry each time.
+// The error messages in this file are stored in the state, as table problems. The messages omit request IDs and ports, so that a repeated
+// failure has the same message and does not cause a new Raft log entry each time.
 
 // apiError is an error response from AWS.
 type apiError interface {
@@ -44,7 +44,8 @@ func rejectsCredentials(code string) bool {
 	return slices.Contains(codes, code)
 }
 
-// classify converts an SDK error into one of the errors that Catalog defines.
+// classify converts an SDK error into an error that the Publisher can act on: ErrChanged, ErrThrottled, ErrInvalid or ErrUnavailable. Any
+// other result affects only one entry.
 func classify(err error) error {
 	if err == nil {
 		return nil
@@ -82,7 +83,8 @@ func credentialsError(err error) error {
 	return &rejection{fmt.Sprintf("no AWS credentials: %s; check table.glue.role.arn, the node's IAM role, or AWS_ACCESS_KEY_ID", reason)}
 }
 
-// rootCause describes the innermost error on one line.
+// rootCause describes the innermost error on one line. The description omits request IDs and ports, so that a repeated failure yields the
+// same message.
 func rootCause(err error) string {
 	if response, ok := errors.AsType[apiError](err); ok {
 		return oneLine(response.ErrorCode() + ": " + response.ErrorMessage())

@@ -15,12 +15,13 @@ type Column struct {
 	Parameters          map[string]string
 }
 
-// Glue's limits. The first three are documented in its API reference.
+// Glue's limits. The first three are documented in Glue's API reference.
 const (
 	maxNameBytes    = 255
 	maxCommentBytes = 255
 	maxTypeBytes    = 131072
-	// maxColumnsBytes bounds the encoded columns in a request. AWS does not document its request size limit, but 3,600 columns exceed it.
+	// maxColumnsBytes bounds the encoded columns in a request. AWS does not document the request size limit, but 3,600 columns exceed the
+	// limit.
 	maxColumnsBytes = 200 << 10
 )
 
@@ -38,6 +39,7 @@ type icebergField struct {
 	Type      icebergType
 }
 
+// UnmarshalJSON decodes either a primitive type, which is a string, or a nested type, which is an object.
 func (t *icebergType) UnmarshalJSON(text []byte) error {
 	type nested icebergType
 	if text[0] == '"' {
@@ -110,7 +112,7 @@ func currentFields(metadata []byte) ([]icebergField, error) {
 	return nil, errors.New("the metadata file has no current schema")
 }
 
-// fitRequest keeps the columns within maxColumnsBytes. It first drops comments and parameters, and then the last columns.
+// fitRequest keeps the columns within maxColumnsBytes. Comments and parameters are dropped first, and then the last columns.
 func fitRequest(columns []Column) []Column {
 	if countFitting(columns) == len(columns) {
 		return columns

@@ -14,7 +14,8 @@ const (
 	leave action = iota
 	// confirm means that the entry is current, and only the table's record must be updated.
 	confirm
-	// expose marks the table's record as exposed. That must precede the first write to Glue, so that erasures wait for Glue from then on.
+	// expose marks the table's record as exposed. This step must precede the first write to Glue, so that erasures wait for Glue from then
+	// on.
 	expose
 	create
 	update
@@ -37,7 +38,8 @@ type situation struct {
 	knowsEntry bool
 }
 
-// decide returns the next step. It has no side effects.
+// decide returns the next step for one name, given the entry in Glue (s.entry) and the table that should have the name (s.wanted). Either
+// may be nil. A table's record must be exposed before the entry is created. decide has no side effects.
 func (s *situation) decide() action {
 	switch {
 	case !s.mayPublish:
@@ -52,7 +54,9 @@ func (s *situation) decide() action {
 	return create
 }
 
-// decideOnEntry returns the next step when Glue already has an entry with the name.
+// decideOnEntry returns the next step when Glue already has an entry with the name. s.wanted is the table that should have the name, or
+// nil. The action yield leaves the entry to a later cluster, expose marks the record as exposed before the first write, and confirm updates
+// only the record.
 func (s *situation) decideOnEntry() action {
 	written, isStamped := s.entry.stamp()
 	isOurs := isStamped && s.created(written, s.knowsEntry)
@@ -61,7 +65,7 @@ func (s *situation) decideOnEntry() action {
 	// The entry was written from a later state than this cluster has, so another cluster has taken over.
 	case isOurs && written.isAfter(s.position):
 		return yield
-	// The entry belongs to a table that should no longer have this name, for example because it was dropped or renamed.
+	// The entry belongs to a table that should no longer have this name, for example because the table was dropped or renamed.
 	case isOurs && !isOfWantedTable && s.mayRemove(written):
 		return remove
 	case s.wanted == nil:
@@ -94,7 +98,7 @@ func (s *situation) newStamp() stamp {
 	return stamp{table: s.wanted.id, owner: s.owner, cluster: s.id, position: s.position, pointer: s.wanted.pointer()}
 }
 
-// describeConflict returns the problem of a table whose name is taken by another writer's entry, including the remedy.
+// describeConflict returns the problem of the table s.wanted, whose name is taken by another writer's entry, including the remedy.
 func (s *situation) describeConflict() string {
 	if slices.Contains(s.registered[s.wanted.id], s.entry.Name) {
 		return s.describeRegistration(s.entry.Name)

@@ -45,8 +45,8 @@ const (
 	columnsOutdated  = "outdated"  // the metadata file could not be read
 )
 
-// position orders the states of a cluster and of the clusters that were restored from it. The epoch grows with each restore, and the Raft
-// log index grows with each change. A table that is rewound or restored to an earlier version therefore still gets a later position.
+// position orders the states of a cluster and of the cluster's successors. The epoch grows with each restore, and the Raft log index grows
+// with each change. A table that is rewound or restored to an earlier version therefore still gets a later position.
 type position struct {
 	epoch int32
 	index uint64
@@ -68,7 +68,7 @@ type stamp struct {
 // Pointer returns the URL of the metadata file that engines read.
 func (e *Entry) Pointer() string { return e.Parameters[pointerParameter] }
 
-// stamp parses the entry's stamp. It returns false for an entry that cpnode did not write.
+// stamp parses the entry's stamp. The result is false for an entry that cpnode did not write.
 func (e *Entry) stamp() (stamp, bool) {
 	p := e.Parameters
 	table, tableErr := store.ParseTopicID(p[tableParameter])

@@ -25,7 +25,8 @@ const (
 	loneOutages = 3
 )
 
-// runJobs runs the most urgent jobs that are not delayed. It returns the first error that affects more than one name.
+// runJobs runs the most urgent jobs that are not delayed. The jobs run concurrently. A job's failure is recorded as a problem of the job's
+// tables, unless the error affects all names, as in an outage. Such an error stops the cycle, and is returned.
 func (p *Publisher) runJobs(ctx context.Context, c *cluster, jobs []*job, totals *Totals) error {
 	var mu sync.Mutex // guards totals and p.term
 	var isStopped atomic.Bool
@@ -59,9 +60,9 @@ func (p *Publisher) runJobs(ctx context.Context, c *cluster, jobs []*job, totals
 	return group.Wait()
 }
 
-// reportPostponed records a problem for the tables of postponed jobs: removals that wait because a failed CreateTable may still reach Glue.
-// It skips a CreateTable that an earlier leader only may have sent. Glue has not failed in that case, and a problem would let the sweeper
-// delete the table files that the entry points to.
+// reportPostponed records a problem for the tables of postponed jobs. A postponed job is a removal that waits because an earlier
+// CreateTable request may still reach Glue. No problem is recorded if the request has not failed, but is only presumed to have been sent by
+// an earlier leader. Glue is healthy in that case, and a problem would let the table sweeper delete files to which the entry points.
 func (p *Publisher) reportPostponed(ctx context.Context, c *cluster) error {
 	for _, j := range p.term.postponed {
 		if !p.term.lateCreations[j.name].hasFailed {
@@ -87,9 +88,9 @@ func (t *Totals) add(changes int64, err error) {
 	}
 }
 
-// selectJobs returns up to maxJobs jobs for this cycle, omitting delayed and postponed jobs. The result has either only strays or no
-// strays, so that no erasure completes while a stray is being removed. selectJobs also drops the retries of names that no longer have a
-// job.
+// selectJobs returns up to maxJobs jobs for this cycle. A job is omitted while backing off after a failure, or if the job would remove a
+// name for which an earlier CreateTable may still reach Glue (lateCreations). The result has either only strays or no strays, so that no
+// erasure completes while a stray is being removed. selectJobs also drops the retries of names that no longer have a job.
 func (p *Publisher) selectJobs(jobs []*job) (selected []*job) {
 	retries := map[string]retry{}
 	maps.DeleteFunc(p.term.lateCreations, func(_ string, late lateCreation) bool { return time.Now().After(late.until) })
@@ -124,7 +125,7 @@ func (p *Publisher) selectJobs(jobs []*job) (selected []*job) {
 }
 
 // noteJob records a job's outcome, and schedules the retry of a failed job. stopsCycle reports whether the error also affects all other
-// jobs.
+// jobs. The receiver is the publisher's in-memory state for one period of leadership.
 func (t *term) noteJob(r *reconciler, err error) (next retry, stopsCycle bool) {
 	if err == nil {
 		t.successes++
@@ -133,6 +134,7 @@ func (t *term) noteJob(r *reconciler, err error) (next retry, stopsCycle bool) {
 		return next, false
 	}
 	settledAt := time.Now().Add(lateRequestDelay)
+	// The failed CreateTable may still reach Glue, so removals of the name must wait until settledAt.
 	if r.hasUnconfirmedCreation {
 		t.lateCreations[r.name] = lateCreation{until: settledAt, hasFailed: true}
 	}

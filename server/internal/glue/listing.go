@@ -29,7 +29,7 @@ type listing struct {
 	registered registrations
 }
 
-// list reads the whole database, and compares it with the tables.
+// list reads the whole database, and compares the entries with the tables.
 func (p *Publisher) list(ctx context.Context, c *cluster, tables []*table) (*listing, error) {
 	comparison := newComparison(c, tables)
 	token := ""
@@ -64,7 +64,8 @@ type comparison struct {
 	unseen map[string]*table
 }
 
-// newComparison indexes the tables by ID, by directory and by name, for comparison with the entries of a listing.
+// newComparison indexes the tables by ID, by directory and by name, for comparison with the entries of a listing. unseen holds the tables
+// whose entries the listing has yet to show.
 func newComparison(c *cluster, tables []*table) *comparison {
 	m := &comparison{cluster: c, known: map[store.TableID]bool{}, unseen: map[string]*table{}}
 	m.suspects = map[string]bool{}
@@ -79,7 +80,8 @@ func newComparison(c *cluster, tables []*table) *comparison {
 	return m
 }
 
-// add compares one entry with the state, and records a registration, a successor or a suspect.
+// add compares one entry with the state, and records a registration, a successor or a suspect. m.unseen holds the tables that belong in
+// Glue, and whose entries the listing has not shown yet.
 func (m *comparison) add(e *Entry) {
 	written, isStamped := e.stamp()
 	s := situation{cluster: *m.cluster, entry: e, wanted: m.unseen[e.Name], knowsEntry: isStamped && m.known[written.table]}
@@ -88,14 +90,16 @@ func (m *comparison) add(e *Entry) {
 		m.registered[e.Name] = t.id
 	}
 	switch next := s.decide(); {
+	// The entry has a stamp from a later epoch of the same line of clusters, so a successor wrote the entry.
 	case next == yield && written.epoch > s.epoch && written.owner == s.owner:
 		m.successor = written.cluster
+	// Any other step means that the entry differs from the state.
 	case next != leave && next != confirm:
 		m.suspects[e.Name] = true
 	}
 }
 
-// finish marks the recorded names that have no entry as suspects, and returns the listing.
+// finish marks as a suspect each name that is in a table's record but was missing from the listing, and returns the listing.
 func (m *comparison) finish() *listing {
 	for name, t := range m.unseen {
 		if t.Glue.Name == name { // any other table gets a job anyway

@@ -71,6 +71,7 @@ func (m *metrics) setGauges(tables []*table, now time.Time) {
 		if t.Glue.Problem != "" {
 			problems++
 		}
+		// A table without an entry has nothing in Glue to update, even if a registration gave the table a record. Such a table adds no lag.
 		hasNothingToUpdate := t.hasOnlyErasureRecord() && t.Glue.Problem == ""
 		if t.Glue.BehindSince != 0 && !hasNothingToUpdate {
 			lag = max(lag, now.Sub(time.UnixMilli(t.Glue.BehindSince)))

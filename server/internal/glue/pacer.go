@@ -19,8 +19,8 @@ const (
 	requestTimeout    = 15 * time.Second
 )
 
-// pacer rate-limits the requests to Glue. Glue's rate limits are shared by the whole account, so the pacer halves its rate when Glue
-// throttles a request, and raises the rate slowly afterwards.
+// pacer rate-limits the requests to Glue. Glue's rate limits are shared by the whole account, so the pacer halves the request rate when
+// Glue throttles a request, and raises the rate slowly afterwards.
 type pacer struct {
 	metrics *metrics
 
@@ -29,7 +29,8 @@ type pacer struct {
 	nextSlot time.Time
 }
 
-// do waits for the next slot and sends a request. A throttled request is sent up to throttledAttempts times.
+// do waits for the next time slot that the rate limit allows, and sends a request. A throttled request is sent up to throttledAttempts
+// times.
 func (p *pacer) do(ctx context.Context, operation string, request func(context.Context) error) (err error) {
 	for range throttledAttempts {
 		wait, spacing := p.reserve()
@@ -52,7 +53,8 @@ func (p *pacer) do(ctx context.Context, operation string, request func(context.C
 	return err
 }
 
-// reserve takes the next slot, and returns the time until that slot and the current spacing.
+// reserve takes the next time slot for a request, and returns the wait until the slot, and the current spacing (the minimum time between
+// requests).
 func (p *pacer) reserve() (wait, spacing time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -62,8 +64,8 @@ func (p *pacer) reserve() (wait, spacing time.Duration) {
 	return wait, p.spacing
 }
 
-// adapt doubles the spacing after a throttled request, and otherwise shrinks the spacing by 2 %. used is the spacing with which the request
-// was sent, so that several requests that are throttled together halve the rate only once.
+// adapt doubles the spacing (the minimum time between requests) after a throttled request, and otherwise shrinks the spacing by 2 %. used
+// is the spacing with which the request was sent, so that several requests that are throttled together halve the rate only once.
 func (p *pacer) adapt(used time.Duration, isThrottled bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

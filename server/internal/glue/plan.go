@@ -35,8 +35,9 @@ type plan struct {
 	records map[store.TableID]store.TableGlue
 }
 
-// newPlan creates a job for each table whose record shows that Glue is out of date, and for each name in suspects, which come from a
-// listing.
+// newPlan returns the work of a cycle: the jobs, and the record updates that need no request to Glue. There is a job for each table whose
+// record shows that Glue is out of date, and for each name in suspects. A suspect counts as a stray until a table is added to the suspect's
+// job.
 func newPlan(c *cluster, tables []*table, suspects map[string]bool) plan {
 	p := plan{records: map[store.TableID]store.TableGlue{}}
 	jobs := map[string]*job{}
@@ -45,7 +46,8 @@ func newPlan(c *cluster, tables []*table, suspects map[string]bool) plan {
 	}
 	for _, t := range tables {
 		name := cmp.Or(t.Glue.Name, t.Name) // a renamed table first releases its old name
-		// This leader must not publish the table, for example because its Glue settings differ, so only the record is updated.
+		// This leader must not publish the table, for example because the leader's Glue settings differ from the record's, so only the
+		// record is updated.
 		if record, isHeld := c.holdBack(t); isHeld {
 			if record != t.Glue {
 				p.records[t.id] = record
@@ -102,14 +104,14 @@ func (c *cluster) isDue(t *table) bool {
 	if !t.hasRecord() {
 		return t.belongsInGlue()
 	}
-	// The table is not published, and has a record only so that its erasures wait for a registration to be deleted.
+	// The table is not published, and has a record only so that the table's erasures wait for a registration to be deleted.
 	if t.hasOnlyErasureRecord() && c.isRegistered(t) {
 		return t.Glue != c.releasedRecord(t)
 	}
 	return t.hasObsoleteRecord() || t.Glue.Version != t.Version || t.Glue.Problem != c.persistentProblem(t) || t.Glue.Epoch != c.epoch
 }
 
-// persistentProblem returns the problem that a table has even if its own entry is current (a registration or a failed listing), or "".
+// persistentProblem returns the problem that a table has even if the table's entry is current (a registration or a failed listing), or "".
 func (c *cluster) persistentProblem(t *table) string {
 	return truncate(cmp.Or(c.registrationProblem(t), c.listingProblem), maxProblemBytes)
 }
@@ -133,12 +135,13 @@ func (c *cluster) holdBack(t *table) (_ store.TableGlue, isHeld bool) {
 
 // recordForOtherTarget returns the record for a table that was published with Glue settings that differ from this leader's.
 //
-// The leader cannot distinguish an intended change from a misconfigured node. If the leader followed its own settings, each election could
-// move all tables, and an erasure would complete while the other database still has the old pointer. The table therefore gets a problem,
-// and waits for the operator.
+// The leader cannot distinguish an intended change from a misconfigured node. If the leader followed the local settings, each election
+// could move all tables, and an erasure would complete while the other database still has the old pointer. The table therefore gets a
+// problem, and waits for the operator.
 func (c *cluster) recordForOtherTarget(t *table) store.TableGlue {
 	hasSettings := c.target != Target{}
 	hasFailedOver := hasSettings && t.Glue.Epoch < c.epoch // to a region that has its own Glue
+	// Version is 0 if no table version is recorded as published. The empty record forgets the other database.
 	hasNothingToTrack := t.Glue.Version == 0 && t.ErasuresAwaitingGlue() == 0
 	if hasNothingToTrack || hasFailedOver {
 		return store.TableGlue{}

@@ -82,12 +82,12 @@ type term struct {
 // lateCreation is a CreateTable request with an unknown outcome.
 type lateCreation struct {
 	until time.Time
-	// hasFailed is false if the request is only presumed, because an earlier leader may have sent it.
+	// hasFailed is false if the request is only presumed, because an earlier leader may have sent the request.
 	hasFailed bool
 }
 
-// expectLateCreations initializes lateCreations at the start of a term. The previous leader may have sent a CreateTable for each table
-// whose entry is not confirmed yet.
+// expectLateCreations initializes lateCreations, the names for which a CreateTable request may still reach Glue, when this node becomes the
+// leader. The previous leader may have sent such a request for each table whose record is exposed but has no published version.
 func (t *term) expectLateCreations(tables []*table) {
 	t.lateCreations = map[string]lateCreation{}
 	for _, unconfirmed := range tables {
@@ -97,7 +97,8 @@ func (t *term) expectLateCreations(tables []*table) {
 	}
 }
 
-// addFindings copies the results of the listings into c: the registrations, and any successor or lasting failure.
+// addFindings copies the results of the listings into c: the registrations, and the problem that all published tables get if a successor
+// exists, or if listings have kept failing.
 func (t *term) addFindings(c *cluster) {
 	if t.listing != nil {
 		c.registered = t.listing.registered.byTable()
@@ -136,7 +137,7 @@ type retry struct {
 	demand demand
 }
 
-// NewPublisher returns a publisher, which does nothing until it is run.
+// NewPublisher returns a publisher, which does nothing until Run is called.
 func NewPublisher(c Config) *Publisher {
 	m := newMetrics(c.Deps.Registerer)
 	cycles := worker.Metrics{Prefix: "glue_publisher", Registerer: c.Deps.Registerer}
@@ -167,7 +168,8 @@ func (p *Publisher) Run(ctx context.Context) {
 	})
 }
 
-// RunOnce lists the database, and runs one cycle that also retries failed jobs. It returns an error if it could not check Glue.
+// RunOnce lists the database, and runs one cycle that also retries failed jobs. RunOnce returns an error if Glue could not be checked, or
+// if a removal must wait for an unconfirmed CreateTable request.
 func (p *Publisher) RunOnce(ctx context.Context) (totals Totals, _ error) {
 	err := p.worker.Once(ctx, func(ctx context.Context) error {
 		p.term.listAt = time.Now()
@@ -195,12 +197,13 @@ func (p *Publisher) RunOnce(ctx context.Context) (totals Totals, _ error) {
 	return totals, err
 }
 
-// cycle reads the state, stores the record updates that need no request, lists the database if a listing is due, and runs the jobs.
+// cycle reads the state, stores the record updates that need no request to Glue, lists the database if a listing is due, and runs the jobs.
 func (p *Publisher) cycle(ctx context.Context, totals *Totals) error {
 	c, tables, err := p.read(ctx)
 	if err != nil {
 		return err
 	}
+	// The cluster does not own the tables' files, as in a disaster recovery drill, or the feature level is too low.
 	if !c.mayPublish {
 		p.metrics.setGauges(nil, time.Time{})
 		return nil
@@ -215,6 +218,7 @@ func (p *Publisher) cycle(ctx context.Context, totals *Totals) error {
 			return err
 		}
 	}
+	// This node has no Glue settings.
 	if p.Catalog == nil {
 		return nil
 	}
@@ -247,10 +251,11 @@ func (p *Publisher) read(ctx context.Context) (*cluster, []*table, error) {
 	return &c, tables, err
 }
 
-// prepare lists the database if a listing is due. It returns an error if this cycle must not write to Glue.
+// prepare lists the database if a listing is due. An error means that this cycle must not write to Glue: a copy of the cluster's data
+// directories has run, the first listing has failed, or a successor exists.
 //
-// A leader writes nothing before its first listing. Otherwise a cluster that comes back after a failover would recreate the entries that
-// its successor has deleted or renamed.
+// A leader writes nothing before the first listing. Otherwise a cluster that comes back after a failover would recreate the entries that
+// the successor has deleted or renamed.
 func (p *Publisher) prepare(ctx context.Context, c *cluster, tables []*table) error {
 	if err := p.CheckSoleCopy(); err != nil {
 		return err
@@ -285,7 +290,8 @@ func (p *Publisher) prepare(ctx context.Context, c *cluster, tables []*table) er
 }
 
 // noteOutcome handles the error that stopped a whole cycle, or nil. A lasting failure is recorded as the problem of each table that is out
-// of date. A brief failure is not recorded, because recording takes one Raft log entry per table.
+// of date. A brief failure is not recorded, because recording takes one Raft log entry per table. downSince is when the failures began, and
+// any successful write resets downSince.
 func (p *Publisher) noteOutcome(ctx context.Context, failure error, totals *Totals) error {
 	const briefOutage = 3 * time.Second
 	if failure == nil || totals.Changed > 0 {

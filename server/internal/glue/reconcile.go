@@ -17,7 +17,7 @@ const (
 	metadataTimeout = 5 * time.Second
 )
 
-// errBlocked ends a job after it has recorded a problem that the operator must resolve.
+// errBlocked ends a job after the job has recorded a problem that the operator must resolve.
 var errBlocked = errors.New("the table cannot be published")
 
 // successorError means that a cluster which was restored from this cluster has taken over.
@@ -39,7 +39,7 @@ type reconciler struct {
 	hasUnconfirmedCreation bool
 }
 
-// run repeats the steps of reading, deciding and acting until the entry matches the state and the records match the entry. It returns
+// run repeats the steps of reading, deciding and acting until the entry matches the state and the records match the entry. run returns
 // ErrChanged after maxSteps.
 func (r *reconciler) run(ctx context.Context) error {
 	needsEntry := true
@@ -71,7 +71,7 @@ func (r *reconciler) readEntry(ctx context.Context) error {
 	})
 }
 
-// readState refreshes the job's view of the state. The read is linearizable, so it fails on a deposed leader.
+// readState refreshes the job's view of the state. The read is linearizable, and therefore fails on a deposed leader.
 func (r *reconciler) readState(ctx context.Context) error {
 	r.readAt = r.worker.Clock.Now()
 	return r.ViewCurrent(ctx, func(tx *store.ReadTx) (err error) {
@@ -83,8 +83,8 @@ func (r *reconciler) readState(ctx context.Context) error {
 	})
 }
 
-// readWanted sets r.wanted to the table that should have the job's name in Glue, or to nil. A table that must first release another name
-// does not count.
+// readWanted sets r.wanted to the table that should have the job's name in Glue, or to nil. A renamed table does not count while its record
+// still has the old name.
 func (r *reconciler) readWanted(tx *store.ReadTx) error {
 	r.wanted = nil
 	id, exists, err := tx.TableByName(r.name)
@@ -127,8 +127,8 @@ func (r *reconciler) lookUpEntry(tx *store.ReadTx) (err error) {
 	return err
 }
 
-// perform takes one step, and reports whether the job is done. Holders are tables whose records still have the job's name, but that were
-// dropped, renamed or opted out.
+// perform carries out next, the step that decide chose, and reports whether the job is done. r.wanted is the table that should have the
+// job's name. Holders are tables whose records still have the name, but that were dropped, renamed or opted out of Glue.
 func (r *reconciler) perform(ctx context.Context, next action) (isDone bool, _ error) {
 	switch {
 	case !r.mayPublish:
@@ -148,6 +148,7 @@ func (r *reconciler) perform(ctx context.Context, next action) (isDone bool, _ e
 	if next == leave {
 		return true, nil
 	}
+	// This leader must not publish the table, for example because the leader's Glue settings differ from the record's.
 	if _, isHeld := r.holdBack(r.wanted); isHeld {
 		return true, nil
 	}
@@ -184,7 +185,7 @@ func (r *reconciler) removeEntry(ctx context.Context) error {
 }
 
 // reportConflict records that the table's name is taken by another writer's entry, and returns errBlocked. The table's erasures may
-// complete, unless another writer's entry points to the table's files.
+// complete, unless another writer's entry points to the table's files. A Version of 0 records the table as not published.
 func (r *reconciler) reportConflict(ctx context.Context) error {
 	record := r.recordOf(r.wanted)
 	record.Exposed = r.pointsToFilesOf(r.wanted) || r.isRegistered(r.wanted)
@@ -195,20 +196,23 @@ func (r *reconciler) reportConflict(ctx context.Context) error {
 	return errBlocked
 }
 
-// currentRecord returns the record that marks the entry as current with the table version that was last read.
+// currentRecord returns the record that marks the entry as current with the last read version of r.wanted, the table being published.
 func (r *reconciler) currentRecord() store.TableGlue {
 	record := r.recordOf(r.wanted)
 	record.Version = r.wanted.Version
-	// Copying the erasure count completes the waiting erasures. They must keep waiting while a registration points to the table's files.
+	// Copying the erasure count completes the waiting erasures. The erasures must keep waiting while a registration points to the table's
+	// files.
 	if !r.isRegistered(r.wanted) {
 		record.Erased = r.wanted.Erased
 	}
+	// Glue can have fallen behind again no earlier than the last read of the state.
 	record.BehindSince = r.readAt.UnixMilli()
 	record.Problem = r.persistentProblem(r.wanted)
 	return record
 }
 
-// publish writes the entry, and only then records the published version. Storing that record completes the waiting erasures.
+// publish writes the entry of the table r.wanted to Glue, and only then records the published version. Storing the record completes the
+// waiting erasures. If Glue rejects the entry as invalid, publish retries without the columns.
 func (r *reconciler) publish(ctx context.Context) error {
 	next := newEntry(r.entry, r.wanted, r.newStamp())
 	if err := r.addColumns(ctx, next); err != nil {
@@ -257,7 +261,8 @@ func (r *reconciler) addColumns(ctx context.Context, next *Entry) error {
 	return nil
 }
 
-// write creates the entry in Glue, or updates the existing entry. It notes if a failed creation may still take effect.
+// write creates the entry in Glue, or updates the existing entry. After a failed creation, hasUnconfirmedCreation records whether the
+// request may still take effect.
 func (r *reconciler) write(ctx context.Context, next *Entry) error {
 	if r.entry == nil {
 		err := r.pacer.do(ctx, createOperation, func(ctx context.Context) error { return r.Catalog.Create(ctx, next) })

@@ -62,8 +62,8 @@ func (c *cluster) describeRegistration(name string) string {
 		"delete that Glue table, and run cpnode worker run glue-publisher", c.target.Database, name)
 }
 
-// releasedRecord returns the record for a table that has no entry from this cluster. Normally the record is empty. Removing a record
-// completes the waiting erasures, so a table with a registration keeps a record, under the table's current name.
+// releasedRecord returns the record for a table that has no entry from this cluster. Normally the result is empty, which removes the
+// record. Removing a record completes the waiting erasures, so a table with a registration keeps a record, under the table's current name.
 func (c *cluster) releasedRecord(t *table) store.TableGlue {
 	if !c.isRegistered(t) {
 		return store.TableGlue{}
@@ -89,7 +89,8 @@ func (p *Publisher) exposeRegistered(ctx context.Context, c *cluster, tables []*
 	return nil
 }
 
-// noteRegistration updates the known registrations from the entry that the job has just read, which is newer than the listing.
+// noteRegistration updates the known registrations from the entry that the job has just read, which is newer than the listing. r.tables are
+// the job's tables, and r.wanted is the table that should have the job's name, or nil.
 func (r *reconciler) noteRegistration() {
 	candidates := slices.Clone(r.tables)
 	if r.wanted != nil {

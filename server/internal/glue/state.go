@@ -29,8 +29,8 @@ func (t *table) hasObsoleteRecord() bool {
 	return t.hasRecord() && (!t.belongsInGlue() || t.Glue.Name != t.Name)
 }
 
-// hasOnlyErasureRecord reports whether the table is not published, and has a record only so that its erasures wait for a registration to be
-// deleted.
+// hasOnlyErasureRecord reports whether the table is not published, and has a record only so that the table's erasures wait for a
+// registration to be deleted.
 func (t *table) hasOnlyErasureRecord() bool {
 	return t.Glue.Exposed && t.Glue.Version == 0 && !t.belongsInGlue()
 }
@@ -49,7 +49,7 @@ func (t *table) recordedTarget() Target { return Target{t.Glue.Catalog, t.Glue.D
 type cluster struct {
 	position
 	id string
-	// owner is the ID that this cluster's entries share with the entries of the clusters that it replaced.
+	// owner is the ID that this cluster's entries share with the entries of the clusters that this cluster replaced.
 	owner string
 	// mayPublish is false in a disaster recovery drill, in any other cluster that does not own its object store prefix, and below
 	// ops.TableGlueLevel.
@@ -73,6 +73,7 @@ func readCluster(tx *store.ReadTx, c cluster) (cluster, error) {
 	return c, err
 }
 
+// readTables returns all tables in the state, including dropped tables.
 func readTables(tx *store.ReadTx) (all []*table, _ error) {
 	err := tx.Tables(store.TableID{}, func(id store.TableID, t *store.Table) (bool, error) {
 		all = append(all, &table{id, *t})
@@ -90,8 +91,10 @@ func readTable(tx *store.ReadTx, id store.TableID) (*table, error) {
 	return &table{id, t}, err
 }
 
-// ownerOf returns the owner stored in the tables' records, or the cluster's ID if there is none. A cluster that was restored alongside its
-// original, without replacing it, does not inherit the owner. Otherwise the original would mistake the restored cluster for its successor.
+// ownerOf returns the owner stored in the tables' records (the lowest ID, if the records differ), or the cluster's own ID if there is none.
+// Records from an earlier epoch count only if this cluster has taken over the earlier cluster's object store prefix (c.inherits). A cluster
+// that was restored alongside a running original must not share the owner, or the original would mistake the restored cluster for a
+// successor.
 func (c *cluster) ownerOf(tables []*table) string {
 	owner := ""
 	for _, t := range tables {
@@ -113,14 +116,14 @@ func (c *cluster) created(s stamp, isKnown bool) bool {
 	return isKnown || s.cluster == c.id || s.owner == c.owner
 }
 
-// mayRemove reports whether the cluster may delete an entry that it or an ancestor created. A cluster that was restored alongside its
-// original knows the original's tables, but the entries still belong to the original.
+// mayRemove reports whether the cluster may delete an entry that the cluster or an ancestor created. A cluster that was restored alongside
+// a running original knows the original's tables, but the entries still belong to the original.
 func (c *cluster) mayRemove(s stamp) bool {
 	return s.cluster == c.id || c.inherits || c.stores(s.pointer)
 }
 
-// recordOf returns a table's record, updated for this cluster's target. A new record is exposed until Glue has been checked, because a
-// restored cluster may have an entry that its state does not know about.
+// recordOf returns a table's record, updated for this cluster's target (the configured Glue database). A new record is exposed until Glue
+// has been checked, because a restored cluster may have an entry of which the restored state has no record.
 func (c *cluster) recordOf(t *table) store.TableGlue {
 	record := t.Glue
 	record.Exposed = record.Exposed || !t.hasRecord()

@@ -42,8 +42,8 @@ func (c *addressCheck) recentDial() *dialOutcome {
 	return nil
 }
 
-// reportAddresses returns a report for each advertised address. It also clears the problem of an address that a client or a dial has
-// reached.
+// reportAddresses returns a report for each advertised address. An address's problem is cleared once a client has connected there, or the
+// broker has reached itself by dialing the address.
 func (w *Watcher) reportAddresses(broker Broker) (reports []api.AddressReport) {
 	for _, c := range w.addresses {
 		dial := c.recentDial()
@@ -58,8 +58,9 @@ func (w *Watcher) reportAddresses(broker Broker) (reports []api.AddressReport) {
 	return reports
 }
 
-// checkAddresses acts on the leader's response. It records a problem for an address that clients have not reached and that the broker
-// cannot dial either, and starts the dials that are due.
+// checkAddresses checks the broker's advertised addresses, as the leader's response to a health report requests. An address gets a problem
+// if clients should have arrived there but have not (response.Missed), and the broker cannot reach itself there either. An address is
+// dialed again while the leader requests a dial (response.Dial), or the problem persists.
 func (w *Watcher) checkAddresses(ctx context.Context, response *api.ReportHealthResponse) {
 	for _, c := range w.addresses {
 		if dial := c.recentDial(); c.problem == "" && dial != nil && dial.err != nil && slices.Contains(response.Missed, c.Listener) {

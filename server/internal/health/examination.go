@@ -32,11 +32,13 @@ type examination struct {
 type service struct {
 	hasServed bool
 	lastOutAt time.Time
-	// lost means that the broker lost its session while its state was stale. Without a leader, the broker could not withdraw first.
+	// lost means that the broker lost the session while the node's state was stale. Without a leader, the broker could not withdraw first.
 	lost bool
 }
 
-// examine collects the measurements of the object store, the state and the broker, and derives the outlier.Condition from them.
+// examine collects the measurements of the object store, the node's state and the broker, and derives the outlier.Condition, from which the
+// broker's next service state follows. lags means that the node's state is at least slightly behind the leader's. Doubts means that the
+// process may be about to fail the object store probe, and Fails means that the process has failed the probe.
 func (w *Watcher) examine() *examination {
 	e := &examination{broker: w.Broker(), leads: w.Node != nil && w.Node.Leading()}
 	if w.Store != nil {
@@ -55,8 +57,8 @@ func (w *Watcher) examine() *examination {
 	// After a network partition, the session is renewed before the state has caught up. Without this delay, the broker would take its
 	// clients back only to send them away again.
 	staleForLong := isStale && time.Since(w.service.lastOutAt) >= outlier.SickAfter
-	// An operator may prefer serving only small writes to a failover. An isolated broker always fails over, because it cannot even read the
-	// new records of other brokers.
+	// An operator may turn StoreFailover off, preferring a broker that serves only small writes. An isolated broker, whose uploads do not
+	// reach the nodes' bucket, always fails over, because such a broker cannot even read the new records of other brokers.
 	failsOver := (w.StoreFailover || e.Isolated) && !isStale
 	doubtsStore := failsOver && e.Doubts()
 	failsStore := failsOver && e.Fails()
@@ -69,6 +71,7 @@ func (w *Watcher) examine() *examination {
 	e.InDoubt = lags || doubtsStore
 	e.WrongStore = wrongStore != ""
 	e.Recovered = !lags
+	// A broker that withdrew because of the object store must also pass the probe again.
 	if w.Store != nil && w.isOutFor(api.CauseObjectStore) {
 		e.Recovered = !lags && e.HasRecovered(w.failedLarge)
 	}
@@ -83,22 +86,22 @@ func (w *Watcher) forwardUnreadable(broker Broker) {
 	}
 }
 
-// noteService records whether the broker is in service, and whether it has lost its session with the control plane while its state was
-// stale.
+// noteService records whether the broker is in service (serves). s.lost is set if the broker was in service earlier, and is now out of
+// service while the state is stale, which means that the broker has lost its session with the control plane.
 func (w *Watcher) noteService(broker Broker, serves, isStale bool) {
 	s := &w.service
 	s.hasServed = s.hasServed || serves
 	if !serves {
 		s.lastOutAt = time.Now()
 	}
-	// A stateless broker has no state that could lag. It counts as stale when the nodes do not respond.
+	// A stateless broker has no state that could lag. Such a broker counts as stale when the nodes do not respond.
 	isCutOff := w.Node == nil && w.exchange.unanswered
 	isStale = isStale || isCutOff
 	s.lost = s.hasServed && broker != nil && !serves && isStale
 }
 
-// diagnoseState returns a problem if the node's state is stale, and reports whether the state lags at all. A leader is never reported: an
-// unhealthy leader could not have its own broker fenced, so it steps down first.
+// diagnoseState returns a problem if the node's state is stale, and reports in lags whether the state is even slightly behind. A leader
+// (leads) never gets a problem here. An unhealthy leader could not have its own broker fenced, so the leader steps down first.
 func (w *Watcher) diagnoseState(leads bool) (stale problem, lags bool) {
 	if w.Node == nil || leads {
 		return problem{}, false

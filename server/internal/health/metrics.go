@@ -29,7 +29,8 @@ func newMetrics(r prometheus.Registerer) metrics {
 	}
 }
 
-// export sets the Prometheus gauges from the latest examination and from the broker's service state.
+// export sets the Prometheus gauges from the latest examination and from the broker's service state. The exchange's verdict is the leader's
+// latest decision about this process.
 func (w *Watcher) export(e *examination) {
 	set := func(gauge prometheus.Gauge, holds bool) {
 		if holds {
@@ -43,6 +44,7 @@ func (w *Watcher) export(e *examination) {
 	hasLostSession := w.service.lost && !isOutForStore
 	set(m.unhealthy.WithLabelValues(api.CauseObjectStore), isOutForStore)
 	set(m.unhealthy.WithLabelValues(api.CauseStaleState), w.isOutFor(api.CauseStaleState) || hasLostSession)
+	// The broker is unhealthy, but must stay in service because too few brokers are healthy.
 	set(m.overLimit, e.Sick && w.exchange.verdict.OverLimit)
 	set(m.degraded.WithLabelValues("slow"), e.Slow != "")
 	set(m.degraded.WithLabelValues("throttled"), e.Throttled != "")

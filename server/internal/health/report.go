@@ -10,11 +10,11 @@ import (
 )
 
 const (
-	// A process reports every urgentInterval, instead of every reportInterval, while it or another process has work to hand over.
+	// A process reports every urgentInterval, instead of every reportInterval, while this or another process has work to hand over.
 	reportInterval = outlier.Quick
 	urgentInterval = outlier.RoundEvery / 2
 	callTimeout    = outlier.Quick
-	// auditDropsShowFor is how long dropped audit events are reported after the last one.
+	// auditDropsShowFor is how long dropped audit events are reported after the last drop.
 	auditDropsShowFor = 10 * time.Minute
 )
 
@@ -29,8 +29,8 @@ type exchange struct {
 	auditDroppedAt time.Time // when that count last rose
 }
 
-// report sends a health report to the leader if one is due, and returns the leader's verdict. It returns nil if no report was due, or the
-// leader did not respond.
+// report sends a health report to the leader if a report is due, and returns the leader's verdict. The result is nil if no report was due,
+// or the leader did not respond. A report is due after an interval, or as soon as the cause of the reported problem changes.
 func (w *Watcher) report(ctx context.Context, e *examination) *outlier.Verdict {
 	if w.Plane.FeatureLevel() < ops.HealthLevel {
 		return nil
@@ -68,11 +68,12 @@ func (w *Watcher) report(ctx context.Context, e *examination) *outlier.Verdict {
 	return &last.verdict
 }
 
-// shownProblem returns the problem to report to operators. A withdrawn broker keeps reporting why it withdrew, unless it has a current
-// disabling problem.
+// shownProblem returns the problem to report to operators, which is normally the worst current problem. A withdrawn broker keeps reporting
+// the reason for the withdrawal, unless a current problem is itself serious enough for a withdrawal (isDisabling).
 func (w *Watcher) shownProblem(e *examination) problem {
 	why := w.withdrawn.Load()
 	switch {
+	// A stateless broker, which has no Node, has lost its session with the control plane.
 	case w.Node == nil && w.service.lost: // its reports may still reach the leader
 		return problem{api.CauseStaleState, "it gets no responses from the nodes, so its state is stale and it is out of service"}
 	case why != nil && !e.worst.isDisabling():

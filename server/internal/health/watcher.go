@@ -2,8 +2,8 @@
 // processes can take over the work. A [Watcher] examines its own process, reports to the leader, and acts on the verdict of package
 // outlier. A broker that has left service is called withdrawn.
 //
-// A round is one run of the object store probe, which uploads small or large objects and reads them back. A node's state is stale if it
-// lags far behind the leader's state. A process hands over when it asks the leader for another process to take its work.
+// A round is one run of the object store probe, which uploads small or large objects and reads them back. A node's state is stale if the
+// state lags far behind the leader's state. A process hands over by requesting that the leader move the process's work to another process.
 package health
 
 import (
@@ -68,8 +68,8 @@ type Config struct {
 	StoreFailover bool
 	// WrongStore returns why the object store may not be the cluster's, or "".
 	WrongStore func() string
-	// Node is nil for a stateless broker. Such a broker needs no staleness check, because it switches away from a node whose state is
-	// stale.
+	// Node is nil for a stateless broker. Such a broker needs no staleness check, because the broker switches away from a node whose state
+	// is stale.
 	Node Node
 	// Broker returns the process's broker, or nil while there is none.
 	Broker     func() Broker
@@ -81,7 +81,7 @@ type Config struct {
 	GlueSettings  []string
 	TableStore    string
 	NoConversion  bool
-	// AuditDropped counts the dropped events since the start. It is nil without an audit log.
+	// AuditDropped counts the dropped events since the start. AuditDropped is nil without an audit log.
 	AuditDropped func() int64
 	// RejectedCertificate, if not nil, returns the value for the field of the same name in api.ReportHealthRequest.
 	RejectedCertificate func() string
@@ -107,7 +107,7 @@ type Watcher struct {
 	transferredAt time.Time // when a transfer of leadership was last tried
 }
 
-// New returns a watcher that does nothing until it runs.
+// New returns a watcher that does nothing until Run is called.
 func New(config Config) *Watcher {
 	w := &Watcher{Config: config, metrics: newMetrics(config.Registerer)}
 	for _, address := range config.Addresses {
@@ -117,7 +117,7 @@ func New(config Config) *Watcher {
 	return w
 }
 
-// Withdrawn returns why the broker has left service, or nil if it has not.
+// Withdrawn returns why the broker has left service, or nil if the broker has not withdrawn.
 func (w *Watcher) Withdrawn() error {
 	why := w.withdrawn.Load()
 	if why == nil {
@@ -142,7 +142,7 @@ func (w *Watcher) Converts(broker string) bool {
 	return names == nil || !slices.Contains(*names, broker)
 }
 
-// Run watches until ctx ends.
+// Run examines the process at each checkInterval, reports to the leader, and acts on the verdict, until ctx ends.
 func (w *Watcher) Run(ctx context.Context) {
 	defer w.dialing.Wait()
 	for sleep.For(ctx, checkInterval) == nil {
@@ -170,7 +170,7 @@ func (w *Watcher) move(ctx context.Context, e *examination, verdict *outlier.Ver
 	}
 	for {
 		from := w.standing.State
-		// A broker that is about to leave is not ready while members of share groups hold locks at it.
+		// A broker in the state Leaving is not ready to withdraw while share group members hold record locks on the broker.
 		e.HasJobs = from == outlier.Leaving && !e.broker.PrepareWithdraw()
 		w.standing = w.standing.Next(time.Now(), e.Condition, verdict)
 		switch to := w.standing.State; {
@@ -205,8 +205,9 @@ func (w *Watcher) rejoin(e *examination, verdict *outlier.Verdict) {
 	e.broker.Rejoin()
 }
 
-// askForRounds runs the probe rounds that the leader last requested. A broker that withdrew because of the object store always probes,
-// because it needs passed rounds to return to service.
+// askForRounds makes the object store probe run the small and large rounds that the leader last requested. A broker that withdrew because
+// of the object store always probes, because only passed rounds return the broker to service. Such a broker also runs large rounds if only
+// large rounds had failed (failedLarge).
 func (w *Watcher) askForRounds() {
 	if w.Store == nil {
 		return
@@ -226,7 +227,7 @@ func (w *Watcher) isOutFor(cause string) bool {
 }
 
 // handOverLeadership transfers the leadership to the node named by to, if this node is the leader and cannot use the object store. The
-// transfer is needed because only the leader archives, flushes inline records and deletes objects.
+// transfer is needed because only the leader archives the state, moves inline records from the Raft log to objects, and deletes objects.
 func (w *Watcher) handOverLeadership(ctx context.Context, e *examination, to string) {
 	isUnhealthyLeader := e.leads && e.handsOver && e.Fails()
 	if !isUnhealthyLeader || to == "" || time.Since(w.transferredAt) < reportInterval {

@@ -18,7 +18,7 @@ import (
 	"github.com/cpnode/cpnode/server/internal/storehealth"
 )
 
-// process is all that a Watcher sees. The tests change it only while the watcher sleeps.
+// process is all that a Watcher sees. The tests change the process only while the watcher sleeps.
 type process struct {
 	sync.Mutex
 	level      uint64
@@ -31,10 +31,10 @@ type process struct {
 	response   api.ReportHealthResponse
 	reported   api.ReportHealthRequest
 	out        bool
-	deaf       bool // it gets no responses
+	deaf       bool // the process gets no responses
 	hasClients bool
 	hasJobs    bool // share groups hold locks
-	paused     bool // it gives them no records
+	paused     bool // the broker gives share groups no records
 	// withdrawals counts the times that the broker has left.
 	withdrawals       int
 	asked, askedLarge bool

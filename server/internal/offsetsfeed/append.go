@@ -16,9 +16,9 @@ import (
 )
 
 const (
-	// objectBytes is the size at which a cycle appends the records collected so far, before it continues.
+	// objectBytes is the size at which a cycle appends the records collected so far, before continuing.
 	objectBytes = 8 << 20
-	// batchBytes is within the default fetch size of every client. Only the record of a very large group exceeds it.
+	// batchBytes is within the default fetch size of every client. Only the record of a very large group exceeds batchBytes.
 	batchBytes = 256 << 10
 	// maxBatches keeps the commit of an object far below the size of a log entry.
 	maxBatches = 1000
@@ -26,7 +26,7 @@ const (
 	storeTimeout = 30 * time.Second
 )
 
-// errInterleaved means that the topic has records that the session did not know about when it compared the state.
+// errInterleaved means that the topic has records that the session did not know about when comparing the state.
 var errInterleaved = errors.New("an earlier commit has taken effect late")
 
 // object holds the record batches of one commit.
@@ -36,7 +36,9 @@ type object struct {
 	records [][]record // the records of each batch
 }
 
-// appendRecords writes the records to the topic, in order within each partition, and adds them to the session's contents.
+// appendRecords writes the records to the topic, in order within each partition, and adds the records to the session's contents. s.known
+// has one element per partition. The record batches are collected in an object, which is committed whenever the limit of batches per commit
+// is reached.
 func (s *session) appendRecords(ctx context.Context, topic *feedTopic, records []record) error {
 	byPartition := make([][]record, len(s.known))
 	for _, r := range records {
@@ -66,7 +68,7 @@ func (s *session) appendRecords(ctx context.Context, topic *feedTopic, records [
 	return s.appendObject(ctx, topic, &o)
 }
 
-// recordsOfNextBatch returns how many leading records fit into batchBytes, but at least one.
+// recordsOfNextBatch returns how many leading records fit into batchBytes. The first record always counts.
 func recordsOfNextBatch(records []record) int {
 	size := 0
 	for i := range records {
@@ -78,8 +80,8 @@ func recordsOfNextBatch(records []record) int {
 	return len(records)
 }
 
-// appendObject commits an object, and adds its records to the session's contents. It never retries: if the outcome is unknown, the next
-// cycle's replay finds any records that were written.
+// appendObject commits an object, and adds the object's records to the session's contents. A commit is never retried: if the outcome is
+// unknown, the next cycle's replay finds any records that were written.
 func (s *session) appendObject(ctx context.Context, topic *feedTopic, o *object) error {
 	if len(o.batches) == 0 {
 		return nil
@@ -96,7 +98,8 @@ func (s *session) appendObject(ctx context.Context, topic *feedTopic, o *object)
 			return nil
 		case result.Error != ops.None:
 			return ops.Errorf(result.Error, "partition %d has rejected its records", result.Partition)
-		// The partition has records that the session has not replayed, so the comparison may have been wrong.
+		// The partition has records that the session has not replayed (known.end is the next offset that the session expects), so the
+		// comparison may have been wrong.
 		case result.AssignedBaseOffset != known.end:
 			return errInterleaved
 		}
@@ -138,7 +141,8 @@ const lengthEnd, crcStart, crcEnd = 12, 17, 21
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// appendBatch appends an uncompressed record batch without a producer.
+// appendBatch appends the records to b as one uncompressed Kafka record batch without a producer ID. The batch's length and checksum are
+// filled in last.
 func appendBatch(b []byte, records []record, nowMs int64) []byte {
 	header := kmsg.RecordBatch{
 		PartitionLeaderEpoch: -1, Magic: 2, LastOffsetDelta: int32(len(records) - 1), FirstTimestamp: nowMs, MaxTimestamp: nowMs,

@@ -13,7 +13,7 @@ import (
 const maxReported = 1 << 17
 
 // changes tracks which groups may differ from the topic, so that the cost of a cycle depends on the changed groups and not on all groups. A
-// group changes when its own rows change, or when a topic in which it has offsets changes.
+// group changes when the group's rows change, or when a topic in which the group has offsets changes.
 type changes struct {
 	// mu guards the next two fields, because the state machine calls report. Only the cycle uses the other fields.
 	mu       sync.Mutex
@@ -54,7 +54,8 @@ func newChanges() *changes {
 	return &changes{all: true, groups: map[string]*trackedGroup{}, names: map[uint64]string{}, topics: map[store.TopicID]topicState{}}
 }
 
-// report queues changed groups for the next cycle. The state machine calls it after each transaction that changed groups.
+// report queues changed groups for the next cycle. The state machine calls report after each transaction that changed groups. If more than
+// maxReported groups are queued, the queue is replaced by c.all, which makes every group due.
 func (c *changes) report(changed []store.GroupChange) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -62,7 +63,8 @@ func (c *changes) report(changed []store.GroupChange) {
 		return
 	}
 	for _, change := range changed {
-		// A change of the group's own row (Row) implies a full comparison, so a later change of only offsets must not replace it.
+		// A change of the group's own row (Row) implies a full comparison, so a later change of only offsets must not replace the queued
+		// change.
 		if !c.reported[change.ID].Row {
 			c.reported[change.ID] = change
 		}
@@ -115,14 +117,16 @@ func (c *changes) take(state ops.Reader, shown *contents) ([]dueGroup, error) {
 	return due, nil
 }
 
-// addOffsetsOf marks a group's offsets for comparison. withRow maps each due group to whether its members must be compared too.
+// addOffsetsOf marks a group's offsets for comparison. withRow maps each due group to whether its members must be compared too. An existing
+// mark is kept.
 func addOffsetsOf(withRow map[string]bool, name string) {
 	if _, isDue := withRow[name]; !isDue {
 		withRow[name] = false
 	}
 }
 
-// addAllGroups marks every group for a full comparison: the groups in the state, and the known groups that the state no longer has.
+// addAllGroups marks every group for a comparison of both members and offsets, by setting withRow[name]. The groups come from the state,
+// from the topic's contents (shown) and from earlier comparisons (c.groups), so deleted groups are included.
 func (c *changes) addAllGroups(state ops.Reader, shown *contents, withRow map[string]bool) error {
 	for name := range shown.groups {
 		withRow[name] = true
@@ -150,8 +154,9 @@ func (c *changes) addAllGroups(state ops.Reader, shown *contents, withRow map[st
 	return nil
 }
 
-// addGroupsOfChangedTopics marks the groups with offsets in a topic that was deleted, restored or switched by a migration. Such a change
-// does not modify the groups' own rows.
+// addGroupsOfChangedTopics adds to withRow, the set of due groups, each group with offsets in a topic that was deleted, restored, or
+// switched from local logs to diskless. Such a change does not modify the groups' own rows in the state. c.topics holds the topics as last
+// read, and is checked only if the state's event sequence number has moved.
 func (c *changes) addGroupsOfChangedTopics(tx *store.ReadTx, withRow map[string]bool) error {
 	if tx.Meta().LastEventSeq == c.lastEvent {
 		return nil
@@ -162,7 +167,7 @@ func (c *changes) addGroupsOfChangedTopics(tx *store.ReadTx, withRow map[string]
 		if err != nil {
 			return err
 		}
-		// A permanently deleted topic always counts as changed, so that it is dropped once no group has offsets in it.
+		// A permanently deleted topic always counts as changed, so that the topic leaves c.topics once no group has offsets there.
 		if now != before || now == (topicState{}) {
 			changed[id] = true
 			delete(c.topics, id)
@@ -180,8 +185,8 @@ func (c *changes) addGroupsOfChangedTopics(tx *store.ReadTx, withRow map[string]
 	return nil
 }
 
-// topic returns a topic's cached state, and reads the state on first use. If the topic has changed since then, the next cycle compares the
-// topic's groups again.
+// topic returns the cached properties of a topic in which a group has offsets, and reads the properties on first use. If the topic has
+// changed since then, the next cycle compares the topic's groups again.
 func (c *changes) topic(tx *store.ReadTx, id store.TopicID) (topicState, error) {
 	if t, known := c.topics[id]; known {
 		return t, nil
@@ -193,7 +198,8 @@ func (c *changes) topic(tx *store.ReadTx, id store.TopicID) (topicState, error) 
 	return t, err
 }
 
-// readTopic reads the properties of a topic on which its offset records depend. The result is zero if the topic does not exist.
+// readTopic reads the properties of a topic on which the offset records in __consumer_offsets depend. The result is zero if the topic does
+// not exist. The migration's progress is included, because switching a topic from local logs to diskless can lower committed offsets.
 func readTopic(tx *store.ReadTx, id store.TopicID) (topicState, error) {
 	row, exists, err := tx.Topic(id)
 	t := topicState{name: row.Name, live: exists && !row.Deleted}
@@ -204,8 +210,8 @@ func readTopic(tx *store.ReadTx, id store.TopicID) (topicState, error) {
 	return t, err
 }
 
-// track returns the entry of a group that is about to be compared, with its list of topics cleared. id is the ID of the group's row, which
-// changes if the group is deleted and created again.
+// track returns the entry of a group that is about to be compared, with an empty list of topics, which the comparison refills. id is the ID
+// of the group's row in the state, which changes if the group is deleted and created again.
 func (c *changes) track(name string, id uint64) *trackedGroup {
 	g := c.groups[name]
 	if g == nil {

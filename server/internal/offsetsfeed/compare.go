@@ -8,7 +8,7 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// rowsPerRead keeps each read transaction short, because an open transaction keeps the state file from reusing its pages.
+// rowsPerRead keeps each read transaction short, because an open transaction keeps the state file from reusing pages.
 const rowsPerRead = 4096
 
 // comparison iterates over the due groups of one cycle, and collects the records that are missing from the topic.
@@ -26,7 +26,7 @@ type comparison struct {
 }
 
 // advance compares groups until the transaction has read rowsPerRead rows, or the records fill an object. A group may therefore be read in
-// several transactions. If the group changes in between, the next cycle compares it again.
+// several transactions. If the group changes in between, the next cycle compares the group again.
 func (c *comparison) advance(tx *store.ReadTx) error {
 	c.rowsLeft = rowsPerRead
 	for len(c.groups) > 0 && c.hasCapacity() {
@@ -45,7 +45,7 @@ func (c *comparison) advance(tx *store.ReadTx) error {
 func (c *comparison) hasCapacity() bool { return c.rowsLeft > 0 && c.bytes < objectBytes }
 
 // compareGroup compares a group's members and offsets with the topic, or adds tombstones if the group was deleted. done is false if the
-// comparison must continue in another transaction.
+// comparison must continue in another transaction. c.current is nil unless an earlier transaction has begun to compare the group.
 func (c *comparison) compareGroup(tx *store.ReadTx, due dueGroup) (done bool, _ error) {
 	if c.current == nil {
 		c.rowsLeft--
@@ -72,7 +72,8 @@ func (c *comparison) compareGroup(tx *store.ReadTx, due dueGroup) (done bool, _ 
 	return done, err
 }
 
-// compareMembers compares the group's metadata record, which lists the members.
+// compareMembers compares the group's metadata record, which lists the members, with the topic's contents, and queues the record if the
+// value differs. Only a classic group that has had members has such a record.
 func (c *comparison) compareMembers(tx *store.ReadTx, name string, row *store.Group) error {
 	state, err := tx.GroupState(row.ID)
 	if err != nil {
@@ -90,8 +91,9 @@ func (c *comparison) compareMembers(tx *store.ReadTx, name string, row *store.Gr
 	return nil
 }
 
-// compareOffsets compares the group's offsets, starting at c.next. Like OffsetFetch, it omits the offsets of deleted topics and of open
-// transactions.
+// compareOffsets compares the offsets of the current group with the topic's contents, starting at c.next, and queues a record for each
+// difference. As in OffsetFetch, the offsets of deleted topics and of open transactions are omitted. done is false if the limit of rows or
+// bytes was reached first, and c.next is then the position at which to resume.
 func (c *comparison) compareOffsets(tx *store.ReadTx, name string) (done bool, _ error) {
 	done = true
 	g := c.current
@@ -102,6 +104,7 @@ func (c *comparison) compareOffsets(tx *store.ReadTx, name string) (done bool, _
 			return false, nil
 		}
 		c.rowsLeft--
+		// Remember the group's topics, so that a change to such a topic makes the group due.
 		if n := len(g.topics); n == 0 || g.topics[n-1] != k.Topic {
 			g.topics = append(g.topics, k.Topic)
 		}
@@ -133,7 +136,7 @@ func (c *comparison) removeUnconfirmedOffsets(name string) {
 }
 
 // removeGroup queues tombstones for a deleted group's offsets, and then for the group's metadata key. The last tombstone is written even if
-// that key never had a value, because Burrow forgets a group only when it sees that tombstone.
+// that key never had a value, because Burrow forgets a group only on seeing the tombstone.
 func (c *comparison) removeGroup(name string) {
 	hadRecord := c.changes.forget(name)
 	if hadRecord || len(c.contents.groups[name]) > 0 {

@@ -10,7 +10,7 @@ import (
 type contents struct {
 	groups map[string]map[partitionName]entry
 	seed   maphash.Seed
-	// round numbers the cycles. After a group has been compared, any of its entries with an older round is no longer in the state.
+	// round numbers the cycles. After a group has been compared, any of the group's entries with an older round is no longer in the state.
 	round uint64
 }
 
@@ -23,7 +23,8 @@ func newContents() contents {
 	return contents{groups: map[string]map[partitionName]entry{}, seed: maphash.MakeSeed()}
 }
 
-// add applies the next record of the topic.
+// add applies the next record of the topic to the contents, which keep only a hash of each value and the number of the current cycle
+// (round). A nil value is a tombstone, and removes the key.
 func (c *contents) add(r record) {
 	entries := c.groups[r.group]
 	if r.value == nil {
@@ -40,7 +41,8 @@ func (c *contents) add(r record) {
 	entries[r.partitionName] = entry{maphash.Bytes(c.seed, r.value), c.round}
 }
 
-// confirm marks the record's key as present in the state, and reports whether the topic already has the record's value.
+// confirm marks the record's key as found in the state during the current cycle (round), and reports whether the topic already has the
+// record's value.
 func (c *contents) confirm(r record) (isCurrent bool) {
 	entries := c.groups[r.group]
 	e, found := entries[r.partitionName]
@@ -56,8 +58,8 @@ func (c *contents) has(k key) bool {
 	return found
 }
 
-// unconfirmedOffsets returns, sorted, the partitions for which the topic has an offset of the group that the current cycle did not find in
-// the state. The entry with an empty topic name is the group's metadata record, and is skipped.
+// unconfirmedOffsets returns the sorted partitions for which the topic has an offset of the group, although the current cycle (c.round)
+// found no such offset in the state. The entry with an empty topic name is the group's metadata record, and is skipped.
 func (c *contents) unconfirmedOffsets(group string) (gone []partitionName) {
 	for name, e := range c.groups[group] {
 		if e.round != c.round && name.topic != "" {

@@ -1,13 +1,14 @@
-// Package offsetsfeed keeps the topic __consumer_offsets in sync with the groups and offsets in the state, for tools that read that
-// topic. The feed runs on the leader, and no request waits for it. A session is one leader's work on the topic, in cycles of one second.
+// Package offsetsfeed keeps the topic __consumer_offsets in sync with the groups and offsets in the state, for tools that read the topic.
+// The feed runs on the leader, and no request waits for the feed. A session is one leader's work on the topic, in cycles of one second.
 // DESIGN.md explains why the topic is complete after any failure.
 //
-// A session's contents are the latest value of each key in the topic. A group is due if the next cycle must compare it with the contents.
-// To replay is to read the topic's records into the contents. Inline records are stored in the Raft log instead of in an object.
+// A session's contents are the latest value of each key in the topic. A group is due if the next cycle must compare the group with the
+// contents. To replay is to read the topic's records into the contents. Inline records are stored in the Raft log instead of in an object.
+// The state is the control plane's Raft-replicated metadata.
 //
 //	feed.go      the cycle, and when a new session starts
 //	changes.go   which groups a cycle must compare
-//	contents.go  the topic's current values; replay.go: reading them from the topic
+//	contents.go  the topic's current values; replay.go: reading the values from the topic
 //	compare.go   the records that are missing from the topic; records.go: their format
 //	append.go    writing the records
 package offsetsfeed
@@ -36,8 +37,8 @@ type Config struct {
 	State ops.Reader
 	// WatchGroups reports the groups that change in that state.
 	WatchGroups func(changed func([]store.GroupChange)) (stop func())
-	// Commit must fail unless this node is the leader. If it forwarded the request, a deposed leader could append old offsets after
-	// the newer ones of its successor.
+	// Commit must fail unless this node is the leader. If Commit forwarded the request, a deposed leader could append old offsets after the
+	// next leader's newer offsets.
 	Commit func(context.Context, *ops.CommitFileRequest) (*ops.CommitFileResponse, error)
 	// ReadOnly returns an error while the cluster accepts no writes.
 	ReadOnly func() error
@@ -70,7 +71,7 @@ func New(config Config, deps worker.Deps) *Feed {
 	}
 }
 
-// Run fills the topic whenever the topic exists, until ctx ends. Call it once per term of leadership.
+// Run fills the topic whenever the topic exists, until ctx ends. Call Run once per term of leadership.
 func (f *Feed) Run(ctx context.Context) {
 	defer f.endSession()
 	f.worker.Repeat(ctx, func() (time.Duration, error) {
@@ -82,7 +83,7 @@ func (f *Feed) Run(ctx context.Context) {
 	})
 }
 
-// update runs one cycle if the topic exists.
+// update runs one cycle if the topic exists. A new session starts if the topic was replaced, or has lost records.
 func (f *Feed) update(ctx context.Context) error {
 	topic, err := f.findTopic()
 	if err != nil {
@@ -117,7 +118,8 @@ type feedTopic struct {
 // logRange is the log start offset and the high watermark of a partition.
 type logRange struct{ start, end int64 }
 
-// findTopic returns the topic to fill. It returns nil if the topic does not exist, is a regular topic, or the cluster is read-only.
+// findTopic returns the ID and the offset ranges of __consumer_offsets. The result is nil if the cluster is read-only, if the topic does
+// not exist, or if the name belongs to a regular topic from an earlier release, which the feed must not fill.
 func (f *Feed) findTopic() (topic *feedTopic, _ error) {
 	if f.config.ReadOnly() != nil {
 		return nil, nil
@@ -143,8 +145,9 @@ func (f *Feed) findTopic() (topic *feedTopic, _ error) {
 	return topic, err
 }
 
-// reportOrdinary logs once that a regular topic with the feed's name gets no offsets. A classic topic (one with local logs) is not logged,
-// because its own brokers fill it.
+// reportOrdinary warns, once per topic ID, that a regular topic named __consumer_offsets from an earlier release gets no offsets. The
+// warning is skipped until the feature level supports the feed. A classic topic, which is stored in brokers' local logs, gets no warning,
+// because the classic brokers fill the topic.
 func (f *Feed) reportOrdinary(tx *store.ReadTx, id store.TopicID, row *store.Topic) {
 	couldBeReplaced := row.Origin == store.OriginDiskless && tx.Meta().FeatureLevel >= ops.OffsetsFeedLevel
 	if couldBeReplaced && id != f.ordinary {
@@ -165,7 +168,7 @@ type session struct {
 	stop     func() // ends the reports to changes
 }
 
-// newSession starts a session that knows none of the topic's records yet, and subscribes it to changes of groups.
+// newSession starts a session that knows none of the topic's records yet, and subscribes the session to changes of groups.
 func (f *Feed) newSession(topic *feedTopic) *session {
 	s := &session{Feed: f, topicID: topic.id, contents: newContents(), changes: newChanges()}
 	for _, p := range topic.partitions {
@@ -175,8 +178,8 @@ func (f *Feed) newSession(topic *feedTopic) *session {
 	return s
 }
 
-// canContinue reports whether the session is still valid. It is not if the topic was deleted or replaced, or has lost records that must be
-// written again. topic may be nil.
+// canContinue reports whether the session is still valid. A session is invalid if the topic was deleted or replaced, or if a log start
+// offset has moved, because the lost records must be written again. topic may be nil.
 func (s *session) canContinue(topic *feedTopic) bool {
 	if topic == nil || topic.id != s.topicID || len(topic.partitions) != len(s.known) {
 		return false

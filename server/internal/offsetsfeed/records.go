@@ -20,7 +20,8 @@ type key struct {
 	partitionName
 }
 
-// partitionName is the partition of a committed offset. It is zero in the key of the group's own record, since no topic has an empty name.
+// partitionName is the partition of a committed offset. The value is zero in the key of the group's own record, since no topic has an empty
+// name.
 type partitionName struct {
 	topic     string
 	partition int32
@@ -32,11 +33,12 @@ type record struct {
 	value []byte
 }
 
-// recordOverhead is an upper bound for the size of a record in a batch, excluding its strings and its value.
+// recordOverhead is an upper bound for the size of a record in a batch, excluding the strings and the value.
 const recordOverhead = 32
 
 func (r *record) size() int { return recordOverhead + len(r.group) + len(r.topic) + len(r.value) }
 
+// appendTo appends the key in Kafka's format: a group metadata key if the topic is empty, and otherwise an offset commit key.
 func (k key) appendTo(b []byte) []byte {
 	if k.topic == "" {
 		return (&kmsg.GroupMetadataKey{Version: groupKeyType, Group: k.group}).AppendTo(b)
@@ -44,7 +46,7 @@ func (k key) appendTo(b []byte) []byte {
 	return (&kmsg.OffsetCommitKey{Version: offsetKeyType, Group: k.group, Topic: k.topic, Partition: k.partition}).AppendTo(b)
 }
 
-// decodeKey parses a record's key. It returns false for a key that this release does not write, and the feed ignores such a record.
+// decodeKey parses a record's key. ok is false for a key that this release does not write, and the feed ignores such a record.
 func decodeKey(b []byte) (_ key, ok bool) {
 	if len(b) < 2 || b[0] != 0 {
 		return key{}, false

@@ -27,8 +27,9 @@ type row struct {
 	content []byte
 }
 
-// replay reads the records that the session has not written itself, and adds them to the session's contents. The first cycle reads the
-// whole topic; later cycles read the records of commits whose outcome was unknown. Progress is kept after a failure.
+// replay reads the records that the session has not written itself, and adds the records to the session's contents. The first cycle reads
+// the whole topic; later cycles read the records of commits whose outcome was unknown. Progress is kept after a failure. A row is a run of
+// consecutive record batches of one partition.
 func (s *session) replay(ctx context.Context, topic *feedTopic) error {
 	for {
 		rows, err := s.nextPage(topic)
@@ -47,8 +48,9 @@ func (s *session) replay(ctx context.Context, topic *feedTopic) error {
 	}
 }
 
-// nextPage returns the next rows to replay. It takes a similar amount from each partition, because rows that were written at the same time
-// are stored in the same object.
+// nextPage returns the next rows to replay. A row is a run of record batches of one partition, and s.known holds the offsets that were
+// already replayed. The page takes a similar amount from each partition that has unread records, because rows that were written at the same
+// time are stored in the same object.
 func (s *session) nextPage(topic *feedTopic) (rows []*row, _ error) {
 	request := ops.FindBatchesRequest{FetchMaxBytes: pageBytes, Inline: true}
 	for i, known := range s.known {
@@ -82,7 +84,8 @@ func (s *session) nextPage(topic *feedTopic) (rows []*row, _ error) {
 	return rows, err
 }
 
-// load downloads the rows that are not inline. Rows that are adjacent in an object share one request.
+// load downloads the content of each row (a run of record batches) that is not inline. Rows that are adjacent in an object share one
+// request.
 func (s *session) load(ctx context.Context, rows []*row) error {
 	stored := slices.DeleteFunc(slices.Clone(rows), func(r *row) bool { return len(r.content) > 0 })
 	slices.SortFunc(stored, func(a, b *row) int {
@@ -106,8 +109,8 @@ func (r *row) follows(before *row) bool {
 	return r.ObjectKey == before.ObjectKey && r.ByteOffset == before.ByteOffset+before.ByteSize
 }
 
-// loadAdjacent downloads rows that are adjacent in one object with a single range request, and sets their content. An object that cannot be
-// read is reported as suspect.
+// loadAdjacent downloads rows (runs of record batches) that are adjacent in one object with a single range request, and sets their content.
+// An object that cannot be read is reported to the leader's check for missing or corrupt objects.
 func (s *session) loadAdjacent(ctx context.Context, rows []*row) error {
 	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
 	defer cancel()
@@ -125,8 +128,8 @@ func (s *session) loadAdjacent(ctx context.Context, rows []*row) error {
 	return nil
 }
 
-// addRow verifies a row and adds its records to the session's contents. It skips records that the session already knows, because merging
-// may have combined them with newer records in one row.
+// addRow verifies a row (a run of record batches of one partition), and adds the row's records to the session's contents. Records below
+// known.end were already replayed and are skipped, because a merge of objects may have combined old and new records in one row.
 func (s *session) addRow(r *row) error {
 	if err := recordbatch.CheckRow(r.content, r.LastOffset-r.BaseOffset+1); err != nil {
 		return err
@@ -135,6 +138,7 @@ func (s *session) addRow(r *row) error {
 	var walker recordbatch.Walker
 	offset := r.BaseOffset
 	for batch, rest, ok := recordbatch.Cut(r.content); ok; batch, rest, ok = recordbatch.Cut(rest) {
+		// The batch's offsets come from the row, so set the base offset.
 		batch.Place(offset, 0)
 		offset += int64(batch.LastDelta()) + 1
 		if batch.IsControl() { // a transaction can add a partition of the feed, although it cannot write there

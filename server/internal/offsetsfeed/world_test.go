@@ -34,7 +34,7 @@ type world struct {
 	index    uint64
 	lastID   uint64
 
-	// intercept, unless it is nil, takes the place of the next commit.
+	// intercept, if not nil, replaces the next commit.
 	intercept func(*ops.CommitFileRequest) error
 	appended  []string // the records since the last call of cycle
 	reads     int      // transactions of the feed
@@ -78,7 +78,7 @@ func newWorld(t *testing.T) *world {
 	return w
 }
 
-// newLeader replaces the feed by one that knows nothing.
+// newLeader replaces the feed with a new feed that has no session.
 func (w *world) newLeader() {
 	w.watcher = nil
 	w.feed = New(Config{
@@ -192,7 +192,7 @@ func (w *world) describe(e *recordbatch.Entry) string {
 	return fmt.Sprint(name, "=", offset.Offset)
 }
 
-// cycle returns the records that have been appended since its last call.
+// cycle returns the records that have been appended since the previous call.
 func (w *world) cycle() []string {
 	w.Helper()
 	require.NoError(w, w.feed.update(w.Context()))

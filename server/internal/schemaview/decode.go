@@ -18,7 +18,7 @@ import (
 // deadline is finished.
 const decodeTimeout = 1500 * time.Millisecond
 
-// Decode implements api.ConsoleSchemas. It decodes the keys and values in a page of records with their schemas, and skips transaction
+// Decode implements api.ConsoleSchemas. Decode decodes the keys and values in a page of records with their schemas, and skips transaction
 // markers.
 func (v *View) Decode(ctx context.Context, by *access.Identity, r *console.RecordsRequest, page *console.RecordsPage) {
 	ctx, cancel := context.WithTimeout(ctx, decodeTimeout)
@@ -55,7 +55,8 @@ type pageDecoder struct {
 	hides      func(subject string) bool
 }
 
-// field decodes a record's key or value. It returns nil if the field has no schema, and reports a failure in Decoded.Problem.
+// field decodes a record's key or value. The result is nil if the field has no schema, and a failure is reported in Decoded.Problem. The
+// JSON is truncated to d.fieldBytes, and a subject that the user may not see is omitted.
 func (d pageDecoder) field(ctx context.Context, record *kgo.Record, part serde.Part, f console.Field) *console.Decoded {
 	switch {
 	case !serde.HasSchema(record, part):

@@ -38,8 +38,8 @@ type View struct {
 
 var _ api.ConsoleSchemas = (*View)(nil)
 
-// OfOwn returns a view of this process's registry, which checks each user's permissions. Each request gets its own client, because a shared
-// cache would show one user the schemas that only another user may read.
+// OfOwn returns a view of this process's registry, which checks each user's permissions. Each request gets a separate client, because a
+// shared cache would show one user the schemas that only another user may read.
 func OfOwn(handler func(*access.Identity) http.Handler) *View {
 	return &View{
 		clientFor: func(by *access.Identity) *serde.Client { return serde.ForHandler(handler(by)) },
@@ -72,8 +72,8 @@ func (v *View) hides(by *access.Identity, subject string) bool {
 	return v.guard != nil && !v.guard.Sees(by, access.Describe.Subject(subject))
 }
 
-// Subjects implements api.ConsoleSchemas. It returns the latest version of the first maxSubjects subjects that contain r.Match, ignoring
-// case, and that the user may see.
+// Subjects implements api.ConsoleSchemas. The response has the latest version of each of the first maxSubjects subjects that contain
+// r.Match, ignoring case, and are visible to the user.
 func (v *View) Subjects(ctx context.Context, by *access.Identity, r *console.SchemaSubjectsRequest) (*console.SchemaSubjects, error) {
 	ctx, cancel := context.WithTimeout(ctx, listTimeout)
 	defer cancel()
@@ -96,7 +96,7 @@ func (v *View) Subjects(ctx context.Context, by *access.Identity, r *console.Sch
 	return list, nil
 }
 
-// Subject implements api.ConsoleSchemas. It returns one version of a subject, and another version to compare with.
+// Subject implements api.ConsoleSchemas. The response has one version of a subject, and another version to compare with.
 func (v *View) Subject(ctx context.Context, by *access.Identity, r *console.SchemaSubjectRequest) (*console.SchemaSubject, error) {
 	client, err := v.ClientFor(by, r.Subject)
 	if err != nil {
@@ -114,7 +114,7 @@ func (v *View) Subject(ctx context.Context, by *access.Identity, r *console.Sche
 	return subject, nil
 }
 
-// readSubject reads a subject's versions, its compatibility level, the requested version (0 means the latest), and the version to compare
+// readSubject reads a subject's versions and compatibility level, the requested version (0 means the latest), and the version to compare
 // with (r.Against; 0 means the preceding version).
 func readSubject(ctx context.Context, client *serde.Client, r *console.SchemaSubjectRequest) (*console.SchemaSubject, error) {
 	versions, err := client.SubjectVersions(ctx, r.Subject)
@@ -146,6 +146,7 @@ func readSubject(ctx context.Context, client *serde.Client, r *console.SchemaSub
 	return subject, err
 }
 
+// describe converts a schema version from the registry to the web UI's form.
 func describe(v sr.SubjectSchema) console.SchemaVersion {
 	described := console.SchemaVersion{Subject: v.Subject, Version: v.Version, ID: v.ID, Type: v.Type.String(), Text: v.Schema.Schema}
 	for _, r := range v.References {
@@ -154,8 +155,8 @@ func describe(v sr.SubjectSchema) console.SchemaVersion {
 	return described
 }
 
-// toAPIError converts a registry error into an API error. It never passes on a 401, which concerns the node's credentials for the registry
-// and would end the user's session.
+// toAPIError converts a registry error into an API error. A 401 is never passed on, because that status concerns the node's credentials for
+// the registry and would end the user's session.
 func toAPIError(err error) error {
 	err = serde.Explain(err)
 	if response, ok := errors.AsType[*sr.ResponseError](err); ok && response.StatusCode == http.StatusForbidden {

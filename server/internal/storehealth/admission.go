@@ -17,22 +17,22 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// Admission keeps a process that starts with the wrong object store from writing to that store. Each node uploads a marker object with a
-// random token, and then reports the token to the other processes. A process that cannot find a reported token in its own store provably
-// uses a different store.
+// Admission keeps a process that starts with the wrong object store from writing there. Each node uploads a marker object with a random
+// token, and then reports the token to the other processes. A process that cannot find a reported token in the locally configured store
+// provably uses a different store.
 
 // markerPrefix is under the archive's prefix, where no release mistakes a marker for an orphaned object.
 const markerPrefix = ops.ArchivePrefix + "nodes/"
 
 const (
 	// confirmations is how many consecutive surveys must agree on an uncertain result. One survey is not enough, because a node may restart
-	// between its report and the read of its marker, or may miss one request for its report.
+	// between reporting and the read of the node's marker, or may miss one request for a report.
 	confirmations = 3
 	confirmPause  = 250 * time.Millisecond
 	memberPoll    = 10 * time.Millisecond
 	// surveyTimeout bounds a survey that the Kafka listener waits for.
 	surveyTimeout = 3 * time.Second
-	// markerTimeout is how long a node waits for the markers of nodes that are slow or down, before it starts serving without uploads.
+	// markerTimeout is how long a node waits for the markers of nodes that are slow or down, before starting to serve without uploads.
 	markerTimeout = 10 * time.Second
 )
 
@@ -51,8 +51,8 @@ type admission struct {
 	by     string // if rejected, the node whose store differs
 }
 
-// setAdmission stores the admission state. A replica of the bucket also has the markers and the claim, so a newly admitted process then
-// starts a sharing test. The caller holds m.mu.
+// setAdmission stores the admission state. Admission cannot distinguish the cluster's bucket from a replica, which also has the markers and
+// the claim, so a newly admitted process starts a sharing test. The caller holds m.mu.
 func (m *Monitor) setAdmission(next admission) {
 	if next.state == admitted && m.admission.state != admitted {
 		m.path.testSharing()
@@ -75,11 +75,13 @@ type survey struct {
 	failure       error // the error of a request to the store
 }
 
-// vouches reports whether a node is itself admitted, which shows that its store is the cluster's store.
+// vouches reports whether a node is itself admitted, which shows that the node's store is the cluster's store.
 func vouches(node raftnode.MemberStore) bool { return node.Token != "" && !node.Mismatch }
 
-// decide returns the node's next admission state, following the table in DESIGN.md. mayWait means that markerTimeout has not expired.
-// isCertain is false if further surveys must confirm the result.
+// decide returns the node's next admission state, following the table in DESIGN.md. s.sharing lists the nodes whose markers were found in
+// this node's store, s.differing the nodes whose markers are missing, and s.silent the nodes that did not respond. s.pending counts the
+// nodes without a reported marker, and mayWait means that the wait for their markers has not timed out. The state unchecked allows no
+// uploads. isCertain is false if further surveys must confirm the result.
 func (s *survey) decide(current admission, mayWait bool) (next admission, isCertain bool) {
 	if slices.ContainsFunc(s.sharing, vouches) {
 		return admission{state: admitted}, true
@@ -88,7 +90,8 @@ func (s *survey) decide(current admission, mayWait bool) (next admission, isCert
 		by := s.differing[at].ID
 		return admission{rejected, describeDifference(by) + ", and restart this one", by}, false
 	}
-	// A rejection outlasts the restart of the node that caused it. Otherwise two nodes with the same wrong settings would admit each other.
+	// A rejection outlasts the restart of the node that caused it (current.by). Otherwise two nodes with the same wrong settings would
+	// admit each other.
 	isRejecter := func(node raftnode.MemberStore) bool { return node.ID == current.by }
 	isRejecterDown := slices.Contains(s.silent, current.by) || slices.ContainsFunc(s.differing, isRejecter)
 	if current.state == rejected && (isRejecterDown || s.failure != nil) {
@@ -124,7 +127,8 @@ type nodeAdmission struct {
 	node *raftnode.Node
 }
 
-// run repeats the survey until the node is admitted and its store agrees with its state. From then on, sharing tests monitor the store.
+// run repeats the survey until the node is admitted, and Confirm has recorded that the store agrees with the node's state. From then on,
+// sharing tests monitor the store. An uncertain result takes effect only after several consecutive surveys agree.
 func (a *nodeAdmission) run(ctx context.Context) {
 	for !a.knowsMembers() && sleep.For(ctx, memberPoll) == nil {
 	}
@@ -160,7 +164,8 @@ func (a *nodeAdmission) isFinal() bool {
 	return a.admission.state == admitted && a.confirmed
 }
 
-// pauseIn returns the pause before the next survey, given the node's admission state.
+// pauseIn returns the pause before the next survey. The pause is short while admission is still in progress (checking), or has had no
+// result (unchecked).
 func (a *nodeAdmission) pauseIn(state admissionState) time.Duration {
 	switch state {
 	case checking:
@@ -175,14 +180,15 @@ func (a *nodeAdmission) pauseIn(state admissionState) time.Duration {
 func (a *nodeAdmission) publish(current admission, found *survey) {
 	a.update(func() {
 		a.setAdmission(current)
-		// Nodes of release 0.6.0 and older use these fields to rank their own store.
+		// Nodes of release 0.6.0 and older use these fields to rank their own store. Agreeing counts the nodes whose markers were found.
 		a.report.Agreeing = len(found.sharing)
 		a.report.HasClaim = found.hasClaim
 	})
 }
 
-// survey requests the other nodes' reports and looks for their markers in this node's store. Unless all markers are found, it also looks
-// for the cluster's claim.
+// survey requests the other nodes' reports and looks for their markers in this node's store. Unless all markers are found, survey also
+// looks for the cluster's claim. s.sharing lists the nodes whose markers were found, and s.pending counts the nodes that have not reported
+// a marker.
 func (a *nodeAdmission) survey(ctx context.Context) *survey {
 	timeout := surveyTimeout
 	if a.Compared() { // uploads may wait for this survey, so it must also succeed on a slow store
@@ -215,17 +221,19 @@ func (a *nodeAdmission) survey(ctx context.Context) *survey {
 	if len(s.sharing) < s.nodes-1 && s.failure == nil {
 		s.hasClaim, s.failure = a.hasClaim(ctx, owner)
 	}
+	// No comparison is possible in a restored cluster that does not yet know who owns the prefix, or if the store is write-only.
 	s.cannotCompare = lineage.Archive == store.ArchiveRestored || IsWriteOnly(hadMarker, s.failure)
 	return s
 }
 
-// lookForMarker reads another node's marker from this node's store, and adds the result to s.
+// lookForMarker reads another node's marker from this node's store. The other node is added to s.sharing if the marker has the token that
+// the node reported, and to s.differing if the marker is missing or has another token.
 func (a *nodeAdmission) lookForMarker(ctx context.Context, s *survey, other raftnode.MemberStore) {
 	token := tokenOf(other.StoreReport)
 	switch {
 	case other.StartedMs == 0: // the node has no store that other nodes could share
 		s.nodes--
-	// The node has no marker yet, but reports no problem, so its marker is still expected.
+	// The node has no marker yet, but reports no problem, so the marker is still expected.
 	case token == "" && other.Problem == "":
 		s.pending++
 	case token != "":

@@ -16,8 +16,8 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// A stateless broker has no vote on which store is the cluster's. The broker must find a node's marker in its own store or, if no node has
-// uploaded a marker, the cluster's claim.
+// A stateless broker has no vote on which store is the cluster's. The broker must find a node's marker in the broker's own store or, if no
+// node has uploaded a marker, the cluster's claim.
 
 // Cluster is a broker's view of its cluster.
 type Cluster interface {
@@ -48,7 +48,8 @@ var (
 		"no node reports an object store that brokers can share: check the nodes' object.store.* settings with cpnode store check")
 )
 
-// NewBrokerStore returns a monitor that does nothing until it runs.
+// NewBrokerStore returns a monitor that does nothing until Run is called. The monitor waits for the cluster's ID, runs admission, and then
+// keeps checking the markers.
 func NewBrokerStore(cluster Cluster, nodes StatusReader, config Config) *BrokerStore {
 	b := &BrokerStore{cluster: cluster, nodes: nodes}
 	b.verdict.Store(&errVerifying)
@@ -64,7 +65,7 @@ func NewBrokerStore(cluster Cluster, nodes StatusReader, config Config) *BrokerS
 	return b
 }
 
-// Lineage implements Member. Until the cluster is known, it returns a lineage that forbids writes.
+// Lineage implements Member. Until the cluster is known, the returned lineage forbids writes.
 func (b *BrokerStore) Lineage() store.Lineage {
 	if b.cluster.ClusterID() == "" {
 		return store.Lineage{Archive: store.ArchiveRestored}
@@ -78,10 +79,11 @@ func (b *BrokerStore) StoreReport() raftnode.StoreReport { return *b.published.L
 // SetStoreReport implements Member.
 func (b *BrokerStore) SetStoreReport(r raftnode.StoreReport) { b.published.Store(&r) }
 
-// Verified returns nil once the store is known to be the cluster's store, and otherwise the reason why it is not verified.
+// Verified returns nil once the store is known to be the cluster's store, and otherwise the reason why the store is not verified.
 func (b *BrokerStore) Verified() error { return *b.verdict.Load() }
 
-// awaitAdmission retries the survey until the broker has found a marker or the claim. The broker is not ready until then.
+// awaitAdmission retries the survey until the broker has found a marker or the claim. The broker is not ready until then. The verdict holds
+// the error that Verified returns meanwhile.
 func (b *BrokerStore) awaitAdmission(ctx context.Context) {
 	retryBackoff := backoff.Policy{First: confirmPause, Max: b.Interval}
 	differing := 0
@@ -112,8 +114,8 @@ func (b *BrokerStore) awaitAdmission(ctx context.Context) {
 	}
 }
 
-// watchMarkers repeats the survey, so that an idle broker notices when its endpoint may have been diverted to another bucket. A missing
-// marker starts probe rounds, which confirm or refute the diversion.
+// watchMarkers repeats the survey, so that an idle broker notices when the store's endpoint may have been diverted to another bucket. A
+// missing marker starts probe rounds, which confirm or refute the diversion.
 func (b *BrokerStore) watchMarkers(ctx context.Context) {
 	for sleep.For(ctx, b.Interval) == nil {
 		if errors.Is(b.survey(ctx), errOtherStore) {
@@ -122,8 +124,9 @@ func (b *BrokerStore) watchMarkers(ctx context.Context) {
 	}
 }
 
-// survey returns nil if the broker's store has a node's marker, or the claim when no node has a marker. It first queries a single node,
-// which costs the leader nothing and does not wait for nodes that are down.
+// survey returns nil if the broker's store has a node's marker, or the claim when no node has a marker. The markers' tokens come first from
+// a stale read of a single node, which costs the leader nothing and does not wait for nodes that are down. Only if no marker is found does
+// survey request the full cluster status.
 func (b *BrokerStore) survey(ctx context.Context) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, storeprobe.RequestTimeout)
 	defer cancel()
@@ -136,7 +139,7 @@ func (b *BrokerStore) survey(ctx context.Context) (err error) {
 	return err
 }
 
-// findMarker returns nil if the broker's store has the marker of any node in the cluster status. It returns errOtherStore if all reported
+// findMarker returns nil if the broker's store has the marker of any node in the cluster status. The error is errOtherStore if all reported
 // markers are missing, and errNoMarker if no node reports a marker.
 func (b *BrokerStore) findMarker(ctx context.Context, opts ...api.Option) error {
 	status, err := b.nodes.ClusterStatus(ctx, &api.ClusterStatusRequest{}, opts...)
@@ -163,7 +166,9 @@ func (b *BrokerStore) findMarker(ctx context.Context, opts ...api.Option) error 
 	return verdict
 }
 
-// findClaim looks for the claim of the prefix's owner. The claim is needed because the nodes of a read-only cluster upload no markers.
+// findClaim returns nil if the broker's store has the claim of the cluster that owns the prefix. This check replaces the markers, because
+// the nodes of a read-only cluster upload none. lineage.Other is the owner if this cluster does not own the prefix, and a lineage.Claim of
+// 0 means that this cluster has made no claim yet.
 func (b *BrokerStore) findClaim(ctx context.Context) error {
 	owner, lineage := b.cluster.ClusterID(), b.cluster.Lineage()
 	if ops.NotOwner(lineage) != nil {

@@ -28,8 +28,9 @@ type listings struct {
 	currentUntil, laggingUntil time.Time
 }
 
-// isInBucket reports whether a readable object is in the node's bucket. It returns false only if the object is not listed although a newer
-// object from this node is listed. If listings lag or are denied, the successful read is the only evidence, and the result is true.
+// isInBucket reports whether a readable object is in the node's own bucket, and not read through from a replica, as MinIO allows. The
+// result is false only if the object is not listed although a newer object from this node is listed, which shows that listings are current
+// (see test). If listings lag or are denied, the successful read is the only evidence, and the result is true.
 func (l *listings) isInBucket(ctx context.Context, key string) (bool, error) {
 	l.mu.Lock()
 	areCurrent := time.Now().Before(l.currentUntil)
@@ -51,7 +52,8 @@ func (l *listings) isInBucket(ctx context.Context, key string) (bool, error) {
 	return walk.IsListed(ctx, l.objects, key) // the first listing may have been too early
 }
 
-// test uploads an object, reports whether the object is listed immediately, and caches the result.
+// test determines whether the store's listings are current, by uploading an object and checking that the object is listed immediately. The
+// result is cached.
 func (l *listings) test(ctx context.Context) (areCurrent bool, _ error) {
 	if !l.prober.mayWrite() {
 		return false, nil

@@ -19,7 +19,7 @@ import (
 // Only a listing proves that an object is in a node's bucket, because MinIO forwards GET and HEAD to its replica. A listing costs as much
 // as twelve GETs, so there are two kinds of look-ups:
 //
-//   - With CheckClaim, every node that can read the object also lists it. These look-ups are rare.
+//   - With CheckClaim, every node that can read the object also lists the object. These look-ups are rare.
 //   - Otherwise every node sends a HEAD, and then one node, the witness, lists the object. Upload samples use this kind. Such a look-up
 //     reports Missing only if a majority cannot read the object at all; `files give-up` relies on that guarantee.
 
@@ -44,14 +44,14 @@ type question struct {
 // lookUpResult is one node's response to a look-up. Nodes of different releases exchange it as JSON.
 type lookUpResult struct {
 	Node string `json:"-"`
-	// Abstains means that the node has no vote, because it has no store or was rejected at startup.
+	// Abstains means that the node has no vote, because the node has no store or was rejected at startup.
 	Abstains bool `json:"abstains,omitempty"`
 	// Neither Found nor Missed is set if the node could not perform the look-up.
 	Found  bool `json:"found,omitempty"`
 	Missed bool `json:"missed,omitempty"`
 
 	LacksClaim bool `json:"lacks_claim,omitempty"`
-	// IsUploader means that the node uploaded the object itself, so its listing would prove nothing.
+	// IsUploader means that the node uploaded the object itself, so the node's listing would prove nothing.
 	IsUploader bool `json:"is_uploader,omitempty"`
 }
 
@@ -69,7 +69,8 @@ func NewLookUps(node *raftnode.Node) *LookUps {
 	return &LookUps{ask: node.Ask, lastWitness: map[string]string{}}
 }
 
-// LookUp queries all nodes for an object. It waits only for a majority, so a node whose store hangs causes no delay.
+// LookUp queries all nodes for an object, and waits only for a majority, so a node whose store hangs causes no delay. If the majority can
+// read the object, a witness confirms with a listing, because a read may have been forwarded to a replica.
 func (l *LookUps) LookUp(ctx context.Context, r *api.LookUpObjectRequest) *api.LookUpObjectResponse {
 	ctx, cancel := context.WithTimeout(ctx, lookUpTimeout)
 	defer cancel()
@@ -89,7 +90,8 @@ func (l *LookUps) LookUp(ctx context.Context, r *api.LookUpObjectRequest) *api.L
 	return response
 }
 
-// collect sends q to all nodes, and returns their responses as soon as isEnough is satisfied or all nodes have responded.
+// collect sends q to all nodes, and returns their responses as soon as isEnough is satisfied or all nodes have responded. A node that
+// replies without content abstains from the vote.
 func (l *LookUps) collect(ctx context.Context, q question, isEnough func(members int, _ []lookUpResult) bool) (results []lookUpResult) {
 	encoded, _ := json.Marshal(q) // strings and a flag
 	members, replies := l.ask(ctx, encoded)
@@ -105,13 +107,14 @@ func (l *LookUps) collect(ctx context.Context, q question, isEnough func(members
 	}
 }
 
-// chooseWitness picks a node that has found the object to confirm it with a listing, or returns "" if no node should list. Consecutive
-// samples of a process get different witnesses if possible, because one node may use the same replica as that process.
+// chooseWitness picks the witness from the nodes that have found the object, or returns "" if no node should list. The uploader is never
+// chosen. Consecutive samples of a process, whose keys share a directory, get different witnesses if possible, because a single witness may
+// use the same replica as the process.
 func (l *LookUps) chooseWitness(key string, results []lookUpResult) (witness string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	directory := path.Dir(key)
-	// Objects of the archive, unlike data objects, are listed only once per archiveWitnessPause.
+	// Objects of the archive (the cluster's backup of the state), unlike data objects, are listed only once per archiveWitnessPause.
 	if !ops.IsBrokerKey(key) {
 		if time.Since(l.archiveWitnessAt) < archiveWitnessPause {
 			return ""
@@ -141,11 +144,12 @@ func (l *LookUps) isMissedBy(ctx context.Context, witness string, r *api.LookUpO
 	return slices.ContainsFunc(results, func(s lookUpResult) bool { return s.Node == witness && s.Missed })
 }
 
-// countResults determines from the responses so far whether a majority found or missed the object. A node abstains, and is not counted
-// as a voter, if it has no store or its store was rejected at startup. A node whose look-up failed, or that has not responded yet, is
+// countResults determines from the responses so far whether a majority found or missed the object. A node abstains, and is not counted as a
+// voter, if the node has no store, or if the store was rejected at startup. A node whose look-up failed, or that has not responded yet, is
 // still a voter, but supports neither result.
 func countResults(members int, results []lookUpResult) *api.LookUpObjectResponse {
-	// A store without the cluster's claim is the wrong store, however many nodes use it. If no store has the claim, the claim was deleted.
+	// A store without the cluster's claim is the wrong store, however many nodes use the store. If no store has the claim, the claim was
+	// deleted.
 	mayHaveClaim := func(s lookUpResult) bool { return !s.LacksClaim && !s.Abstains }
 	isClaimDeleted := len(results) == members && !slices.ContainsFunc(results, mayHaveClaim)
 	response := &api.LookUpObjectResponse{MissedBy: []string{}}

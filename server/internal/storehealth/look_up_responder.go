@@ -17,7 +17,7 @@ type lookUpResponder struct {
 	listings *listings
 }
 
-// respond decodes a look-up from the leader, performs it in this node's store, and returns the encoded result.
+// respond decodes a look-up from the leader, performs the look-up in this node's store, and returns the encoded result.
 func (l *lookUpResponder) respond(ctx context.Context, encoded json.RawMessage) json.RawMessage {
 	var q question
 	if json.Unmarshal(encoded, &q) != nil {
@@ -30,7 +30,8 @@ func (l *lookUpResponder) respond(ctx context.Context, encoded json.RawMessage) 
 }
 
 // look performs a look-up in this node's store. The result is empty if another node is the witness, if this node is not admitted, or if a
-// request fails.
+// request fails. A node whose store was rejected at startup (Mismatch) abstains. With q.CheckClaim, the result also reports whether the
+// store is missing the cluster's claim.
 func (l *lookUpResponder) look(ctx context.Context, q *question) lookUpResult {
 	if l.node.StoreReport().Mismatch {
 		return lookUpResult{Abstains: true}
@@ -54,8 +55,9 @@ func (l *lookUpResponder) look(ctx context.Context, q *question) lookUpResult {
 	return s
 }
 
-// find reports whether the object is in this node's store, using a read, a listing or both, as q requires. An error means that the result
-// is unknown.
+// find reports whether the object is in this node's store. The witness uses a listing, and other nodes use a read. With q.CheckClaim, a
+// listing confirms a successful read, which may have been forwarded to a replica. q.Content is set only by a sharing test. An error means
+// that the result is unknown.
 func (l *lookUpResponder) find(ctx context.Context, q *question) (bool, error) {
 	if q.Witness != "" { // this node has just read the object
 		return l.listings.isInBucket(ctx, q.ObjectKey)
@@ -68,13 +70,14 @@ func (l *lookUpResponder) find(ctx context.Context, q *question) (bool, error) {
 		return l.listings.isInBucket(ctx, q.ObjectKey)
 	case !isReadable && q.Content != "":
 		// A proxy's error page, or a store whose new objects appear late, would hide this node's own objects too. A miss counts only if the
-		// node can read back its own new object.
+		// node can read back a new object of its own.
 		return false, l.path.checkReadBack(ctx)
 	}
 	return isReadable, nil
 }
 
-// isReadable reports whether this node can read the object. It sends a HEAD, or a GET if q specifies the content that the object must have.
+// isReadable reports whether this node can read the object. The request is a HEAD, or a GET if q specifies the content that the object must
+// have.
 func (l *lookUpResponder) isReadable(ctx context.Context, q *question) (_ bool, err error) {
 	var content string
 	if q.Content == "" {

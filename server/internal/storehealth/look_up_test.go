@@ -32,7 +32,7 @@ func TestWitnesses(t *testing.T) {
 	sample := &api.LookUpObjectRequest{ObjectKey: fmt.Sprintf("%032x/%013d-%016x/%010d", 1, 2, 3, 4)}
 	for uploader, want := range map[string][]bool{"a": {false, false}, "a stateless broker": {true, false}} {
 		lookUps := lookUpsOf(t, func(node string, q question) lookUpResult {
-			isListed := node == "a" // it uses the uploader's replica, to which the store of the others forwards
+			isListed := node == "a" // node a uses the uploader's replica, to which the other nodes' store forwards
 			isFound := q.Witness == "" || isListed
 			return lookUpResult{Found: isFound, Missed: !isFound, IsUploader: node == uploader}
 		})

@@ -1,15 +1,16 @@
-// Package storehealth monitors whether the object store of a node or broker works, and whether it is the cluster's store. A node has a
-// [Monitor], and a stateless broker has a [BrokerStore]. DESIGN.md describes how the parts fit together. The package uses these terms:
+// Package storehealth monitors whether the object store of a node or broker works, and whether the store is the cluster's store. A node has
+// a [Monitor], and a stateless broker has a [BrokerStore]. DESIGN.md describes how the parts fit together. The package uses these terms:
 //   - A marker is an object with a random token that each node uploads at startup.
 //   - The claim is the object that identifies the cluster that owns the prefix.
 //   - Admission is the startup check that a process uses the cluster's store. A survey is one attempt at that check.
 //   - A round is one run of the probe, which uploads small or large objects and reads them back.
-//   - A sharing test checks that the nodes can find an object that this process has just written. If they cannot, the process is isolated.
+//   - A sharing test checks that the nodes can find an object that this process has just written. If not, the process is isolated.
 //   - A stranded object was uploaded to another store while the endpoint was diverted, and is missing from the cluster's bucket.
-//   - The process's own requests, or real requests, are its regular requests to the store, as opposed to probes and self-tests.
+//   - The process's own requests, or real requests, are the regular requests to the store, as opposed to probes and self-tests.
 //   - A sample is a real upload that the nodes look up. A suspect is an upload that may be stranded.
 //   - A look-up has the leader ask all nodes whether their stores have an object. The witness is the node that confirms with a listing.
-//   - A node vouches for its store by reporting its marker's token as confirmed, which it does once it is admitted.
+//   - A node vouches for its store by reporting its marker's token as confirmed after admission.
+//   - A self-test periodically tries requests, to show operators which kinds fail. An endpoint is diverted if it leads to another bucket.
 package storehealth
 
 import (
@@ -46,7 +47,7 @@ type Member interface {
 // Config configures both a Monitor and a BrokerStore.
 type Config struct {
 	Objects objectstore.Store
-	// Metered is Objects with its requests counted for the cost estimate. It serves the requests whose number grows with the uploads.
+	// Metered is Objects with requests counted for the cost estimate. Metered serves the requests whose number grows with the uploads.
 	Metered    objectstore.Store
 	Plane      Plane
 	Interval   time.Duration
@@ -60,7 +61,7 @@ type Monitor struct {
 	member    Member
 	markerKey string // empty for a broker, which would leave a marker behind
 	token     string // the marker's content, which is constant for this process
-	// awaitCluster blocks until it is known whether the process may write to the store. admit runs the admission check.
+	// awaitCluster blocks until the process knows whether writes to the store are allowed. admit runs the admission check.
 	awaitCluster, admit func(context.Context)
 
 	path    *Path
@@ -77,7 +78,7 @@ type Monitor struct {
 	failures  map[objectstore.Request]*failures
 }
 
-// NewMonitor returns a node's monitor, which does nothing until it runs.
+// NewMonitor returns a node's monitor, which does nothing until Run is called. The monitor also serves the leader's look-ups.
 func NewMonitor(node *raftnode.Node, config Config) *Monitor {
 	m := newMonitor(node, raftnode.StoreReport{StartedMs: node.Now().UnixMilli()}, config)
 	m.markerKey = markerPrefix + node.Instance()
@@ -88,13 +89,14 @@ func NewMonitor(node *raftnode.Node, config Config) *Monitor {
 	return m
 }
 
-// newMonitor builds the parts that the monitors of nodes and of stateless brokers share, registers the metrics, and publishes first as the
-// member's initial report.
+// newMonitor builds the parts that the monitors of nodes and of stateless brokers share, registers the metrics, and publishes the member's
+// initial report (first).
 func newMonitor(member Member, first raftnode.StoreReport, config Config) *Monitor {
 	m := &Monitor{
 		Config: config, member: member, awaitCluster: func(context.Context) {}, failed: make(chan struct{}, 1), decided: make(chan struct{}),
 		report: first, failures: map[objectstore.Request]*failures{},
 	}
+	// Probe rounds may run once admission has a result, unless the store was rejected (Mismatch).
 	m.path = newPath(config, func() bool { return m.Compared() && !member.StoreReport().Mismatch }, m.mayWrite)
 	m.path.sharing.changed = func() { m.update(func() {}) }
 	m.errors = promauto.With(config.Registerer).NewCounterVec(prometheus.CounterOpts{Name: "cpnode_object_store_errors_total",
@@ -110,7 +112,7 @@ func newMonitor(member Member, first raftnode.StoreReport, config Config) *Monit
 	return m
 }
 
-// RegisterFailing exports whether the member's StoreReport has a problem. NewMonitor calls it.
+// RegisterFailing exports whether the member's StoreReport has a problem. NewMonitor calls RegisterFailing.
 func RegisterFailing(member Member, r prometheus.Registerer) {
 	promauto.With(r).NewGaugeFunc(prometheus.GaugeOpts{Name: "cpnode_object_store_failing",
 		Help: "1 while this node's object store requests fail, or this node uses a different store than the other nodes."}, func() float64 {
@@ -134,7 +136,7 @@ func (m *Monitor) Run(ctx context.Context) {
 }
 
 // Confirm records that the store agrees with the node's state. The node vouches for its store to other processes only after Confirm and
-// after its own admission.
+// after admission.
 func (m *Monitor) Confirm() { m.update(func() { m.confirmed = true }) }
 
 // mayWrite reports whether the cluster is known to own its prefix, so that the process may write to the store.
@@ -143,8 +145,8 @@ func (m *Monitor) mayWrite() bool {
 	return lineage.Archive != store.ArchiveRestored && ops.NotOwner(lineage) == nil
 }
 
-// Observe is an objectstore.Interceptor for the process's own requests. It records each outcome, and rejects PUTs and DELETEs unless the
-// store is the cluster's store.
+// Observe is an objectstore.Interceptor for the process's own requests. Observe records each outcome, and rejects PUTs and DELETEs unless
+// the store is the cluster's store. Such a write first waits until admission has a result (m.decided).
 func (m *Monitor) Observe(ctx context.Context, kind objectstore.Request, do func() error) error {
 	if kind == objectstore.RequestPut || kind == objectstore.RequestDelete {
 		if err := wake.Wait(ctx, m.decided); err != nil {
@@ -177,7 +179,7 @@ func (m *Monitor) admissionState() admissionState {
 	return m.admission.state
 }
 
-// checkAdmitted returns an error if the process must not upload, because admission has rejected its store or could not check it.
+// checkAdmitted returns an error if the process must not upload, because admission has rejected or could not check the store.
 func (m *Monitor) checkAdmitted() error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -210,7 +212,9 @@ func (m *Monitor) Compared() bool {
 	}
 }
 
-// update changes the monitor's state, and publishes the result.
+// update runs change under m.mu, publishes the member's new report, and logs when a problem begins or ends. Once admission has a result,
+// update closes m.decided, which releases the waiting uploads. Mismatch means that admission rejected the store, and only a stateless
+// broker has no markerKey.
 func (m *Monitor) update(change func()) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -232,7 +236,8 @@ func (m *Monitor) update(change func()) {
 	}
 }
 
-// currentReport builds the member's report, with the most important current problem. The caller holds m.mu.
+// currentReport builds the member's report, with the most important current problem. m.tested is the problem from the last self-test, and
+// Expiration warns of a bucket rule that expires objects. The caller holds m.mu.
 func (m *Monitor) currentReport() raftnode.StoreReport {
 	r := m.report
 	r.Mismatch = m.admission.state == rejected
@@ -240,8 +245,7 @@ func (m *Monitor) currentReport() raftnode.StoreReport {
 	if !r.Mismatch {
 		r.Problem = cmp.Or(m.path.sharing.problem(), m.tested, m.repeatedFailures(), r.Problem, objectstore.HazardsOf(m.Objects).Expiration)
 	}
-	// A node uploads its marker to whichever store it has. An unconfirmed marker must not admit a process that starts with the same wrong
-	// store.
+	// A node uploads a marker even to a wrong store. An unconfirmed marker must not admit a process that starts with the same wrong store.
 	vouchesForStore := m.admission.state == admitted && m.confirmed && m.CheckShared() == nil
 	if !vouchesForStore {
 		r.UnconfirmedToken = r.Token

@@ -22,8 +22,8 @@ const (
 	slowRoundEvery = 3 * outlier.RoundEvery
 )
 
-// Path measures this process's path to the object store, as input for package outlier. It observes the real requests, and runs probe rounds
-// when a request fails or is slow, or when the leader requests them.
+// Path measures this process's path to the object store, as input for package outlier. A Path observes the real requests, and runs probe
+// rounds when a request fails or is slow, or when the leader requests rounds.
 type Path struct {
 	prober
 	mayProbe    func() bool
@@ -48,13 +48,13 @@ type Reading struct {
 	// that bucket.
 	Isolated bool
 	Stranded []string
-	// Slow, Throttled, Silent and Unreadable each describe a way in which the store is degraded. They are only reported, and cause no
-	// failover.
+	// Slow, Throttled, Silent and Unreadable each describe a way in which the store is degraded. Degradation is only reported, and causes
+	// no failover.
 	Slow, Throttled, Silent, Unreadable string
 }
 
-// newPath returns a Path with its prober, its sharing test and its audit of uploads. mayProbe reports whether rounds may run, and mayWrite
-// whether the process may write to the store.
+// newPath returns a Path (the measurements of this process's path to the store) with a prober, a sharing test and an audit that finds
+// stranded uploads. mayProbe reports whether rounds may run, and mayWrite whether the process may write to the store.
 func newPath(config Config, mayProbe, mayWrite func() bool) *Path {
 	p := &Path{mayProbe: mayProbe, uploaded: make(chan struct{}, 1), samplePause: brokerSamplePause}
 	p.prober = prober{objects: config.Objects, mayWrite: mayWrite, prefix: storeprobe.Prefix + rand.Text() + "-", note: p.noteProbeRequest}
@@ -100,14 +100,14 @@ func (p *Path) noteMissingUpload() {
 	p.troubled = true
 }
 
-// Read returns the current measurements. It never waits for the store.
+// Read returns the current measurements, without waiting for the store.
 func (p *Path) Read() Reading {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	r := p.requests.symptoms(p.evidence())
 	r.Isolated = p.sharing.check() != nil
 	r.Stranded = p.sharing.audit.strandedKeys()
-	// Report the problem of the newest failed round of the size that fails. Small rounds take precedence.
+	// Report the problem of the newest failed round of the failing size, small or large. Small rounds take precedence.
 	if r.Fails() {
 		isLarge := !r.FailsSmall()
 		newest := slices.IndexFunc(p.rounds, func(o *round) bool { return o.large == isLarge && o.tally.Result() == outlier.Failed })
@@ -116,12 +116,13 @@ func (p *Path) Read() Reading {
 	return r
 }
 
-// evidence drops the rounds older than outlier.Window, and summarizes the remaining rounds and the stuck transfers. The caller holds p.mu.
+// evidence drops the rounds older than outlier.Window, and summarizes the remaining rounds and the time for which real transfers have been
+// stuck, which means pending without success. The caller holds p.mu.
 func (p *Path) evidence() outlier.Evidence {
 	p.rounds = slices.DeleteFunc(p.rounds, func(r *round) bool { return time.Since(r.began) > outlier.Window })
 	e := outlier.Evidence{Stuck: p.requests.stuck()}
-	// Missing or corrupt data may affect just one object. It counts as a stuck transfer only for as long as the large rounds have also been
-	// failing.
+	// Missing or corrupt data may affect just one object. Such data counts as a stuck transfer only for as long as the large rounds have
+	// also been failing.
 	suspectsPath := p.requests.hasWrongResponses()
 	for _, r := range p.rounds {
 		age := time.Since(r.began)
@@ -138,7 +139,8 @@ func (p *Path) evidence() outlier.Evidence {
 }
 
 // observe runs and records one of the process's own requests. Only PUTs and GETs are recorded, because no client waits for other requests.
-// A successful upload fails if the process has become isolated.
+// A slow or failed request triggers a probe round. An upload that the store accepted still returns an error if the process has become
+// isolated.
 func (p *Path) observe(ctx context.Context, kind objectstore.Request, do func() error) error {
 	if kind != objectstore.RequestPut && kind != objectstore.RequestGet {
 		return do()
@@ -172,7 +174,8 @@ func (p *Path) noteProbeRequest(kind objectstore.Request, took time.Duration, er
 	}
 }
 
-// run starts the rounds that are due, until ctx ends. Rounds may overlap, because a round on an unresponsive path takes seconds to fail.
+// run starts the rounds that are due, and runs the sampling, the sharing tests and the audit of uploads, until ctx ends. Rounds may
+// overlap, because a round on an unresponsive path takes seconds to fail.
 func (p *Path) run(ctx context.Context) {
 	var running sync.WaitGroup
 	defer running.Wait()
@@ -205,8 +208,9 @@ func (p *Path) beginDueRounds() (due []*round) {
 	return due
 }
 
-// newSmallRound returns a new small round, and requests a sharing test. While the process is isolated, the round is failed from the start,
-// because a store that the nodes do not share is useless to the process.
+// newSmallRound returns a new small round, and requests a sharing test unless small rounds are already failing for another reason than
+// isolation. While the process is isolated, the round is failed from the start, because a store that the nodes do not share is useless to
+// the process.
 func (p *Path) newSmallRound(e outlier.Evidence) *round {
 	isolation := p.sharing.check()
 	if isolation != nil || !e.DoubtsSmall() { // otherwise the process could not read the test object itself
@@ -233,8 +237,9 @@ func (p *Path) roundsOf(large bool) []*round {
 	return slices.DeleteFunc(slices.Clone(p.rounds), func(r *round) bool { return r.large != large })
 }
 
-// isSmallDue reports whether a small round should start. Rounds are frequent while the leader requests them, the evidence is doubtful, or
-// the process is isolated. Otherwise a round runs only after a real request has had trouble. The caller holds p.mu.
+// isSmallDue reports whether a small round should start. Rounds are frequent while the leader requests rounds (p.asked), the process may be
+// about to fail (e.Doubts), or the process is isolated. Otherwise a round runs only after a real request has had trouble. After quickRounds
+// recent rounds, the frequency drops to bound the cost. The caller holds p.mu.
 func (p *Path) isSmallDue(e outlier.Evidence) bool {
 	earlier := p.roundsOf(false)
 	isUrgent := p.asked || e.Doubts() || p.sharing.check() != nil
@@ -252,8 +257,8 @@ func (p *Path) isSmallDue(e outlier.Evidence) bool {
 	return time.Since(earlier[0].began) >= pause
 }
 
-// isLargeDue reports whether a large round should start, either on request or after missing or corrupt data. One passed round in a window
-// is enough to show that the corruption is in some objects, and not on the path. The caller holds p.mu.
+// isLargeDue reports whether a large round should start, either on the leader's request or after missing or corrupt data. One passed round
+// in a window is enough to show that the corruption is in some objects, and not on the path. The caller holds p.mu.
 func (p *Path) isLargeDue(e outlier.Evidence) bool {
 	suspectsPath := p.requests.hasWrongResponses() && !e.PassesLarge(1, outlier.Window)
 	if !p.askedLarge && !suspectsPath {
@@ -263,15 +268,15 @@ func (p *Path) isLargeDue(e outlier.Evidence) bool {
 	if len(earlier) == 0 {
 		return true
 	}
-	// To count as healthy in a comparison, a process needs several consecutive passed rounds. Passing rounds are quick, so they run without
-	// a pause.
+	// To count as healthy in the leader's comparison of processes, a process needs several consecutive passed rounds. Passing rounds are
+	// quick, so no pause separates such rounds.
 	isInARow := e.PassesLarge(1, outlier.Window) && !e.PassesLarge(outlier.RoundsNeeded, outlier.Window)
 	hasPaused := isInARow || time.Since(earlier[0].ended) >= outlier.SickAfter
 	return !earlier[0].ended.IsZero() && hasPaused
 }
 
-// runRound runs a round, and counts its attempts under p.mu. A passed large round shows that large transfers work, so real transfers no
-// longer count as stuck.
+// runRound runs a round, and counts the round's attempts (uploads with read-backs) under p.mu. A passed large round shows that large
+// transfers work, so real transfers no longer count as stuck.
 func (p *Path) runRound(ctx context.Context, r *round) {
 	p.probe(ctx, r, func(count func()) {
 		p.mu.Lock()

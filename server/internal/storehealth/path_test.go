@@ -22,14 +22,14 @@ import (
 	"github.com/cpnode/cpnode/objectstore"
 )
 
-// proxy has its faults until it is healed.
+// proxy injects faults until healed.
 type proxy struct {
 	objectstore.Store
 	// fault precedes each request. size is 0 for a GET.
 	fault func(ctx context.Context, kind objectstore.Request, size int64) error
 	// change alters the body of a GET.
 	change    func(body []byte) ([]byte, error)
-	dropsFrom int64 // the size from which it drops uploads; 0 for none
+	dropsFrom int64 // the size from which the proxy drops uploads; 0 for none
 
 	healed          atomic.Bool
 	puts, largePuts atomic.Int32

@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	// smallBytes is the object size in a small round. It takes almost no bandwidth from records, even on a slow link.
+	// smallBytes is the object size in a small round. Such an object takes almost no bandwidth from records, even on a slow link.
 	smallBytes = 1 << 10
 	// keySets exceeds the number of rounds that can overlap. Reusing keys bounds the objects left behind while DELETEs fail.
 	keySets = 16
@@ -42,7 +42,8 @@ type prober struct {
 	readBacks atomic.Uint64
 }
 
-// newRound returns a round with its object keys. It must not be called concurrently.
+// newRound returns a round with one object key per attempt (an upload with a read-back). A large round has a single attempt. Keys are
+// reused after keySets rounds, which bounds the objects left behind while DELETEs fail. newRound must not be called concurrently.
 func (p *prober) newRound(large bool) *round {
 	r := &round{large: large, began: time.Now(), tally: outlier.Tally{Attempts: outlier.Attempts}}
 	if large {
@@ -55,8 +56,8 @@ func (p *prober) newRound(large bool) *round {
 	return r
 }
 
-// probe runs a round's attempts concurrently, and then deletes their objects. It modifies the round only inside functions that it passes to
-// locked.
+// probe runs a round's attempts concurrently, and then deletes the uploaded objects. An attempt uploads one object and reads it back. probe
+// modifies the round only inside the functions passed to locked, which takes the caller's lock.
 func (p *prober) probe(ctx context.Context, r *round, locked func(func())) {
 	if p.mayWrite() && len(r.keys) > 0 {
 		defer storeprobe.Remove(ctx, p.objects, r.keys...)
@@ -82,7 +83,8 @@ type attempt struct {
 	err      error               // the error of that request
 }
 
-// attempt uploads an object and reads it back. In a cluster that may not write, it only reads, and a missing object counts as success.
+// attempt uploads an object, reads it back, and times both requests. If the cluster does not own the prefix and so may not write, attempt
+// only reads, and a missing object counts as success.
 func (p *prober) attempt(ctx context.Context, key string, size int64) (a attempt) {
 	writes := p.mayWrite()
 	if writes {
@@ -105,8 +107,8 @@ func (p *prober) attempt(ctx context.Context, key string, size int64) (a attempt
 	return a
 }
 
-// verify reads an object back and checks its content. A large download may be slow as long as it does not stall, because downloads in
-// flight are not limited, and consumers that are catching up can make a healthy link slow.
+// verify reads a probe object back and checks the content. A large download that times out without stalling counts as a success, because
+// downloads in flight are not limited, and consumers that are catching up can make a healthy link slow.
 func (p *prober) verify(ctx context.Context, key string, size int64) error {
 	if size == smallBytes {
 		return storeprobe.Verify(ctx, p.objects, key, size, outlier.Limit)
@@ -168,7 +170,7 @@ func (p *prober) nextReadBackKey() string {
 	return fmt.Sprintf("%sread-back-%d", p.prefix, p.readBacks.Add(1)%(keySets*outlier.Attempts))
 }
 
-// checkReadBack returns nil if this process can read an object that it has just uploaded.
+// checkReadBack returns nil if this process can read back a newly uploaded object.
 func (p *prober) checkReadBack(ctx context.Context) error {
 	key := p.nextReadBackKey()
 	if p.mayWrite() {

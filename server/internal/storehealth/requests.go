@@ -50,15 +50,15 @@ func (r *requests) begin(ctx context.Context, kind objectstore.Request) {
 	r.of(kind).transfers.begin(storestall.Size(ctx))
 }
 
-// end records the outcome of one of the process's own requests.
+// end records the outcome of one of the process's own requests. r.silent counts the requests that got no response on their connection.
 func (r *requests) end(ctx context.Context, kind objectstore.Request, took time.Duration, err error) {
 	r.sample(kind, took, err)
 	arrived := err == nil || errors.Is(err, objectstore.ErrNotFound)
 	hadTrouble := objectstore.Failed(ctx, err) || took >= outlier.Quick
 	r.of(kind).transfers.end(storestall.Size(ctx), arrived, hadTrouble)
 
-	// A request got no response on its connection if it stalled and an immediate retry succeeded, or if it was canceled because a hedged
-	// request succeeded. A slow store would also explain both cases, so a slow success resets the count.
+	// A request got no response on its connection if the request stalled and an immediate retry succeeded, or if the request was canceled
+	// because a hedged (duplicate) request succeeded. A slow store would also explain both cases, so a slow success resets the count.
 	repeated := err == nil && storestall.Within(ctx, outlier.Quick)
 	overtaken := err != nil && took >= outlier.Quick && errors.Is(context.Cause(ctx), context.Canceled)
 	switch {
@@ -71,7 +71,8 @@ func (r *requests) end(ctx context.Context, kind objectstore.Request, took time.
 	}
 }
 
-// sample records whether a request was slow or throttled.
+// sample records whether a request was slow or throttled. Once degradedBy of the recent requests of a kind were slow, or throttled, the
+// store is reported as degraded.
 func (r *requests) sample(kind objectstore.Request, took time.Duration, err error) {
 	d := r.of(kind)
 	throttled := objectstore.CauseOf(err) == objectstore.CauseThrottled
@@ -98,8 +99,8 @@ func (r *requests) forgetTransfers() {
 	r.get.transfers.forget()
 }
 
-// symptoms returns a Reading with the evidence e and the current signs of degradation. If small rounds are failing too, it clears the
-// record of unresponsive connections.
+// symptoms returns a Reading with the probe's evidence e and the current signs of degradation in the real requests. Silent means that some
+// connections stopped responding while new connections work. If small rounds are failing too (DoubtsSmall), symptoms clears that sign.
 func (r *requests) symptoms(e outlier.Evidence) Reading {
 	found := Reading{
 		Evidence:  e,
@@ -119,7 +120,7 @@ func (r *requests) symptoms(e outlier.Evidence) Reading {
 }
 
 // transfers tracks the uploads, or the downloads, that are larger than the objects of a small round, because a proxy may pass only small
-// objects. A transfer is pending until a transfer of its size succeeds.
+// objects. A transfer is pending until a transfer of the same size succeeds.
 type transfers struct {
 	running   int
 	since     time.Time // when the first pending transfer began; zero if none is pending
@@ -130,8 +131,8 @@ type transfers struct {
 
 func isWatched(size int64) bool { return size > smallBytes && size <= maxWatchedBytes }
 
-// begin records the start of a real upload or download. Small and very large transfers are ignored. If no earlier transfer is pending,
-// which means running or recently failed, the time for which transfers count as stuck starts anew.
+// begin records the start of a real upload or download. Small and very large transfers are ignored. t.since is the time from which
+// transfers count as stuck, and restarts only if no earlier transfer is running or has recently failed.
 func (t *transfers) begin(size int64) {
 	if !isWatched(size) {
 		return
@@ -144,8 +145,9 @@ func (t *transfers) begin(size int64) {
 	t.size = max(t.size, size)
 }
 
-// end records a finished transfer. The pending transfers are cleared once a transfer of their size has succeeded, or smaller transfers have
-// carried as many bytes as a large round. A transfer is pending from its start until it is cleared.
+// end records a finished upload or download. Transfers count as stuck from t.since until a transfer as large as the largest pending
+// transfer (t.size) succeeds, or smaller transfers have carried as many bytes as a large round. arrived means success, and hadTrouble means
+// a failure or a slow request.
 func (t *transfers) end(size int64, arrived, hadTrouble bool) {
 	if !isWatched(size) {
 		return
@@ -195,8 +197,8 @@ type episode struct {
 	describe string
 }
 
-// add records whether a request met the condition, such as being slow. Once needed of the recent requests have met it, the condition is
-// reported for degradedFor, with the message that describe returns.
+// add records in a ring buffer whether a request met the episode's condition, such as being slow. Once at least needed recent requests have
+// met the condition, the episode is reported for degradedFor, with the message that describe returns.
 func (e *episode) add(met bool, needed int, describe func() string) {
 	e.next = (e.next + 1) % sampled
 	e.history[e.next] = time.Time{}

@@ -24,8 +24,9 @@ const (
 
 func rollCallKey(cluster string) string { return storeprobe.Prefix + "roll-call-" + cluster }
 
-// CallRoll performs a roll call: it uploads an object that any running node of the cluster deletes. It reports whether a node has deleted
-// the object, or another caller has replaced it in the meantime.
+// CallRoll determines, through the object store alone, whether a cluster still has a running node. CallRoll uploads an object that any
+// running node of the cluster deletes, and polls for rollCallWait intervals. responded is true if a node has deleted the object, or another
+// caller has replaced the object in the meantime.
 func CallRoll(ctx context.Context, objects objectstore.Store, cluster string, interval time.Duration) (responded bool, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, rollCallWait*interval+3*storeprobe.RequestTimeout)
 	defer cancel()
@@ -59,8 +60,8 @@ func (m *Monitor) RespondToRollCalls(ctx context.Context, node *raftnode.Node) {
 	}
 }
 
-// respond deletes the roll call object at key, if it exists. The deletion shows the empty node that uploaded the object, and that is about
-// to restore this cluster, that the cluster is still running.
+// respond deletes the roll call object at key, if the object exists. An empty node uploads such an object before restoring this cluster
+// from the store. The deletion shows the empty node that the cluster is still running.
 func (m *Monitor) respond(ctx context.Context, key string) {
 	ctx, cancel := context.WithTimeout(ctx, storeprobe.RequestTimeout)
 	defer cancel()

@@ -14,10 +14,11 @@ import (
 )
 
 // The nodes look up a sample of the real uploads. Sampling detects an endpoint that leads to a replica, and a path that acknowledges
-// uploads but drops them. Otherwise only the consumers of other brokers would notice, and with MinIO's read forwarding even they would not.
+// uploads but drops the objects. Otherwise only the consumers of other brokers would notice, and with MinIO's read forwarding even the
+// consumers would not.
 
-// These pauses keep the cost of sampling below 3 % of the bill. A stateless broker's pause is shorter, because its first witness may use
-// the same replica, and the broker must still leave service within outlier.MaxPause.
+// These pauses keep the cost of sampling below 3 % of the bill. A stateless broker's pause is shorter, because the broker's first witness
+// may use the same replica, and the broker must still leave service within outlier.MaxPause.
 const (
 	nodeSamplePause   = 6 * time.Second
 	brokerSamplePause = 5 * time.Second
@@ -39,7 +40,8 @@ func (p *Path) isSampling(key string) bool {
 	return key == p.sample
 }
 
-// sampleUploads has the nodes look up the latest upload, with samplePause between samples, until ctx ends.
+// sampleUploads has the nodes look up the latest upload, with samplePause between samples, until ctx ends. p.uploaded signals that there is
+// an upload to sample.
 func (p *Path) sampleUploads(ctx context.Context) {
 	for wake.Wait(ctx, p.uploaded) == nil {
 		p.mu.Lock()
@@ -54,8 +56,9 @@ func (p *Path) sampleUploads(ctx context.Context) {
 	}
 }
 
-// lookUpSample has the nodes look up an upload, and starts further checks if a node cannot find it. A miss alone proves nothing, because
-// the object may have been deleted on purpose.
+// lookUpSample has the nodes look up an upload, and starts further checks if a node cannot find the object. A miss alone proves nothing,
+// because the object may have been deleted on purpose. Found and Missing are majority results, and MissedBy lists each node that missed the
+// object. A search has the nodes look up all the latest uploads.
 func (p *Path) lookUpSample(ctx context.Context, key string) {
 	response := lookUp(ctx, p.sharing.plane, &api.LookUpObjectRequest{ObjectKey: key})
 	if response.Found {

@@ -15,7 +15,8 @@ import (
 	"github.com/cpnode/cpnode/objectstore"
 )
 
-// The self-test shows operators which requests fail, and why. It causes no failover: a failure only makes the Path run probe rounds.
+// The self-test shows operators which requests fail, and why. A failed self-test causes no failover, and only makes the Path run probe
+// rounds.
 
 const (
 	// failuresInARow consecutive failures of the process's own requests are a problem even if self-tests pass, because a policy may deny
@@ -27,15 +28,15 @@ const (
 	testSpacing = 10
 )
 
-// failures records the failures of one kind of request since its last success.
+// failures records the failures of one kind of request since the last success.
 type failures struct {
 	count int
 	last  error
 	at    time.Time
 }
 
-// testRegularly runs self-tests until ctx ends. It tries every kind of request at startup and after any failure. Otherwise it sends one
-// GET, which is far cheaper.
+// testRegularly runs self-tests until ctx ends. A self-test tries every kind of request at startup, after any failure, and while the node's
+// marker is missing. Otherwise a self-test sends one GET, which is far cheaper.
 func (m *Monitor) testRegularly(ctx context.Context) {
 	m.awaitCluster(ctx)
 	isFullTestDue := true
@@ -58,7 +59,8 @@ func (m *Monitor) testRegularly(ctx context.Context) {
 	}
 }
 
-// recordTest publishes the result of a self-test, which is "" if the test has passed. A failed test triggers a probe round.
+// recordTest publishes the result of a self-test, which is "" if the test has passed. A failed test triggers a probe round. m.tested is the
+// previous result. When a test passes after a failed test, the failure counts of the real requests are reset.
 func (m *Monitor) recordTest(problem string) {
 	m.update(func() {
 		if m.tested != "" && problem == "" { // the outage explains the failures, and the next DELETE may be far off
@@ -74,8 +76,8 @@ func (m *Monitor) recordTest(problem string) {
 	}
 }
 
-// awaitNextTest waits for one interval. It returns early if one of the process's own requests fails, or if the marker must still be
-// uploaded.
+// awaitNextTest waits for one interval between self-tests. After a minimum pause, the wait ends early if a real request has failed, or if
+// the marker must still be uploaded.
 func (m *Monitor) awaitNextTest(ctx context.Context) (hasRequestFailed bool) {
 	sleep.For(ctx, m.Interval/testSpacing)
 	// Another node's uploads may be waiting for this node's marker, even if this node was already admitted through that node's marker.
@@ -92,7 +94,7 @@ func (m *Monitor) needsMarker() bool { return m.markerKey != "" && !m.HasMarker(
 // HasMarker reports whether the store has accepted the node's marker.
 func (m *Monitor) HasMarker() bool { return tokenOf(m.member.StoreReport()) != "" }
 
-// testAllRequests uploads the node's marker if it is missing, and then tries every kind of request. It returns the problem, or "".
+// testAllRequests uploads the node's marker if necessary, and then tries every kind of request. The result describes the problem, or "".
 func (m *Monitor) testAllRequests(ctx context.Context) (problem string) {
 	if m.needsMarker() { // first, because the other nodes may be waiting for it
 		bounded, cancel := context.WithTimeout(ctx, storeprobe.RequestTimeout)
@@ -108,8 +110,8 @@ func (m *Monitor) testAllRequests(ctx context.Context) (problem string) {
 	return storeprobe.Problem(storeprobe.Probe(ctx, m.Objects))
 }
 
-// testGet reads the node's marker; a stateless broker reads a nonexistent key. A missing marker is uploaded again by the next test. It also
-// triggers a probe round, because the endpoint may have been diverted to another bucket.
+// testGet is the cheap self-test, a single GET. A node reads its marker, and a stateless broker reads a nonexistent key. A missing marker
+// is uploaded again by the next test, and also triggers a probe round, because the endpoint may have been diverted to another bucket.
 func (m *Monitor) testGet(ctx context.Context) (problem string) {
 	ctx, cancel := context.WithTimeout(ctx, storeprobe.RequestTimeout)
 	defer cancel()

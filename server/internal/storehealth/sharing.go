@@ -20,8 +20,8 @@ import (
 )
 
 // An endpoint can be diverted to another bucket at any time. A replica has all the markers, so the only proof of a diversion is that the
-// nodes cannot find an object that this process has just written. While they cannot, the process is isolated: it uploads nothing, and its
-// small rounds fail.
+// nodes cannot find an object that this process has just written. While the object stays missing, the process is isolated: uploads are
+// rejected, and small rounds fail.
 
 const (
 	// A test repeats the look-up of an object that a node has missed, in case a cache is briefly out of date.
@@ -59,7 +59,8 @@ func (s *sharing) check() error {
 	return s.isolation
 }
 
-// problem returns a message for operators about isolation or a recent dispute, or "".
+// problem returns a message for operators about isolation or a recent dispute, or "". A dispute is a sharing test in which a node missed
+// the object, but no majority agreed.
 func (s *sharing) problem() string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -72,8 +73,8 @@ func (s *sharing) problem() string {
 	return ""
 }
 
-// noteUpload passes a successful upload to the audit. If the process became isolated while the upload was in flight, noteUpload returns an
-// error instead, so that the records are not acknowledged.
+// noteUpload passes a successful upload to the audit, which looks for stranded objects. If the process became isolated while the upload was
+// in flight, noteUpload returns an error instead, so that the records are not acknowledged.
 func (s *sharing) noteUpload(key string) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -93,8 +94,8 @@ func (s *sharing) run(ctx context.Context) {
 	}
 }
 
-// test uploads an object and has the nodes look it up. It returns nil if the process cannot write or read its own object, which the probe
-// rounds detect.
+// test runs a sharing test: the process uploads an object, and the nodes look it up. A miss is retried, in case a cache is briefly out of
+// date. The result is nil if the process itself cannot write or read the object, a failure that the probe rounds detect.
 func (s *sharing) test(ctx context.Context) (response *api.LookUpObjectResponse) {
 	// The key is reused, so only the content distinguishes this object from an object that an earlier test left in the cluster's store.
 	request := &api.LookUpObjectRequest{ObjectKey: s.key, Content: rand.Text(), CheckClaim: true}
@@ -129,7 +130,8 @@ func (s *sharing) canRead(ctx context.Context, content string) bool {
 	return err == nil && found == content
 }
 
-// record applies the result of a test. Isolation starts or ends only on a majority result; an inconclusive test leaves isolation unchanged.
+// record applies the result of a sharing test. Isolation starts or ends only on a majority result; an inconclusive test leaves isolation
+// unchanged. When isolation starts, the audit searches the latest uploads for stranded objects.
 func (s *sharing) record(response *api.LookUpObjectResponse) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -151,7 +153,7 @@ func (s *sharing) record(response *api.LookUpObjectResponse) {
 	}
 }
 
-// lookUp has the leader look up an object. It returns an empty response if the request fails, for example under a 0.6.0 leader.
+// lookUp has the leader look up an object. The response is empty if the request fails, for example under a 0.6.0 leader.
 func lookUp(ctx context.Context, plane Plane, r *api.LookUpObjectRequest) *api.LookUpObjectResponse {
 	ctx, cancel := context.WithTimeout(ctx, lookUpTimeout+outlier.RoundEvery)
 	defer cancel()

@@ -21,10 +21,10 @@ import (
 //
 //	unverified -> listed      the process's own store lists the object
 //	unverified -> suspect     that store does not list the object
-//	suspect    -> stranded    the cluster needs the object, and the nodes cannot find it
+//	suspect    -> stranded    the cluster needs the object, and the nodes cannot find the object
 //
 // After the nodes have missed an upload, the process's own store proves nothing, so the latest uploads are treated as suspects. An upload
-// is forgotten when the nodes find it, or the cluster does not need it.
+// is forgotten when the nodes find the object, or the cluster does not need the object.
 
 type uploadState int
 
@@ -37,21 +37,21 @@ const (
 )
 
 const (
-	// maxTracked bounds the tracked uploads that are not stranded. It exceeds what the fastest broker uploads between two listings.
+	// maxTracked bounds the tracked uploads that are not stranded. The limit exceeds what the fastest broker uploads between two listings.
 	maxTracked = 4096
-	// maxStranded bounds the stranded uploads, and the look-ups of one search. It is several minutes of a busy broker's uploads.
+	// maxStranded bounds the stranded uploads, and the look-ups of one search. The limit is several minutes of a busy broker's uploads.
 	maxStranded = 1024
 
 	// listInterval keeps the listings below a hundredth of the cost of a busy broker's uploads.
 	listInterval = time.Minute
-	// listAge is how old an upload must be before it is listed. Sampling has already detected any diversion that lasted that long.
+	// listAge is how old an upload must be before being listed. Sampling has already detected any diversion that lasted that long.
 	listAge = 2 * maxSamplePause
 
 	// foundInARow consecutive uploads that the nodes find end a search. One upload is not enough, because old connections may still have
 	// led to the cluster's store.
 	foundInARow = 16
-	// A pass runs every passInterval. It rechecks stranded objects until it has seen recheckedPerPass that are still missing, which bounds
-	// the cost when operators leave the objects stranded.
+	// A pass runs every passInterval. A pass rechecks stranded objects until recheckedPerPass objects have turned out to be still missing,
+	// which bounds the cost when operators leave the objects stranded.
 	passInterval     = outlier.Window
 	recheckedPerPass = 2
 )
@@ -76,8 +76,8 @@ type upload struct {
 	state uploadState // used only by run
 }
 
-// noteUpload starts to track an uploaded data object, to verify later that it is in the cluster's bucket. Beyond maxTracked, the oldest
-// upload is forgotten.
+// noteUpload starts to track an uploaded data object, to verify later that the object is in the cluster's bucket. Beyond maxTracked, the
+// oldest upload is forgotten.
 func (a *uploadAudit) noteUpload(key string) {
 	if !ops.IsBrokerKey(key) { // the archiver replaces its missing objects automatically
 		return
@@ -87,7 +87,8 @@ func (a *uploadAudit) noteUpload(key string) {
 	a.uploads = append(a.uploads[max(0, len(a.uploads)+1-maxTracked):], &upload{key: key, at: time.Now()})
 }
 
-// beginSearch starts a search: a pass in which the nodes look up the latest uploads, whether or not the process's own store lists them.
+// beginSearch starts a search: a pass in which the nodes look up the latest uploads, whether or not the process's own store lists the
+// uploads.
 func (a *uploadAudit) beginSearch() { wake.One(a.searchDue) }
 
 // strandedKeys returns the sorted keys of the stranded objects, or nil.
@@ -102,7 +103,8 @@ func (a *uploadAudit) strandedKeys() (keys []string) {
 }
 
 // run looks for stranded objects until ctx ends. Each periodic pass lists the recent uploads in the process's own store, rechecks stranded
-// objects, and looks up the suspects. A search (see beginSearch) runs immediately.
+// objects, and looks up the suspects. A search, which follows a look-up that missed an object, runs immediately and looks up the latest
+// uploads.
 func (a *uploadAudit) run(ctx context.Context) {
 	next := time.NewTimer(passInterval)
 	defer next.Stop()
@@ -128,8 +130,9 @@ func (a *uploadAudit) snapshot() []*upload {
 	return slices.Clone(a.uploads)
 }
 
-// listOwnStore lists the unverified uploads in the process's own store, if a listing is due. This detects the objects of a diversion that
-// began and ended between two samples. After a failed listing, the uploads wait for the next listing.
+// listOwnStore checks with a listing that the process's own store has the uploads that are not yet verified, if a listing is due. The
+// listing detects the objects of a diversion that began and ended between two samples. After a failed listing, the uploads wait for the
+// next listing.
 func (a *uploadAudit) listOwnStore(ctx context.Context) {
 	isDue := time.Since(a.listedAt) >= listInterval || len(a.strandedKeys()) > 0
 	if !isDue || a.isIsolated() {
@@ -138,7 +141,7 @@ func (a *uploadAudit) listOwnStore(ctx context.Context) {
 	a.listedAt = time.Now()
 	ctx, cancel := context.WithTimeout(ctx, outlier.Window)
 	defer cancel()
-	// The writer and each worker number their objects in a separate directory.
+	// The broker's write path and each background worker use a separate directory for their objects.
 	byDirectory := map[string][]*upload{}
 	for _, u := range a.snapshot() {
 		if u.state == unverified && time.Since(u.at) >= listAge {
@@ -175,9 +178,10 @@ func (a *uploadAudit) listDirectory(ctx context.Context, directory string, uploa
 	}
 }
 
-// lookUpSuspects has the nodes look up the suspects, the newest first, and marks an upload as stranded if it is needed but not found. A
-// search (isSearch), which follows a look-up that missed an object, checks the other uploads instead, until the nodes have found
-// foundInARow consecutive uploads. An upload that cannot be looked up counts as missing until a later pass finds it.
+// lookUpSuspects has the nodes look up uploads, the newest first, and marks an upload as stranded if the cluster needs the object but the
+// nodes cannot find it. A periodic pass checks the suspects. A search (isSearch), which follows a look-up that missed an object, checks all
+// other uploads instead, until the nodes have found foundInARow consecutive uploads. An upload whose look-up fails counts as missing until
+// a later pass finds the object.
 func (a *uploadAudit) lookUpSuspects(ctx context.Context, isSearch bool) {
 	defer a.dropResolved()
 	var searched, found int
@@ -215,7 +219,7 @@ func (a *uploadAudit) lookUpSuspects(ctx context.Context, isSearch bool) {
 	}
 }
 
-// strand marks an upload as stranded, logs it, and keeps it for reports and rechecks, up to maxStranded.
+// strand marks an upload as stranded, logs the key, and keeps the upload for reports and rechecks, up to maxStranded.
 func (a *uploadAudit) strand(u *upload) {
 	u.state = stranded
 	a.logger.Error("an object is stored only in another store; copy it to the cluster's bucket", "key", u.key)
@@ -232,7 +236,8 @@ func (a *uploadAudit) dropResolved() {
 	a.uploads = slices.DeleteFunc(a.uploads, func(u *upload) bool { return u.state == forgotten || u.state == stranded })
 }
 
-// recheckStranded forgets the stranded objects that have been copied, or are no longer needed.
+// recheckStranded forgets the stranded objects that have been copied to the cluster's bucket, or are no longer needed. A pass stops after
+// recheckedPerPass objects that are still missing, and moves these objects to the end of the queue.
 func (a *uploadAudit) recheckStranded(ctx context.Context) {
 	a.mu.Lock()
 	rest := slices.Clone(a.stranded)
@@ -252,7 +257,8 @@ func (a *uploadAudit) isFound(ctx context.Context, key string) bool {
 	return lookUp(ctx, a.plane, &api.LookUpObjectRequest{ObjectKey: key, CheckClaim: true}).Found
 }
 
-// isNeeded reports whether the cluster may still need an object. It returns false only if the state has no file for the object.
+// isNeeded reports whether the cluster may still need an object. The result is false only if the control plane confirms that the object is
+// safe to delete.
 func (a *uploadAudit) isNeeded(ctx context.Context, key string) bool {
 	ctx, cancel := context.WithTimeout(ctx, outlier.Limit)
 	defer cancel()

@@ -1,5 +1,5 @@
-// Package usage measures a process's Kafka traffic, its traffic with the nodes, and its requests to the object store, for the web UI
-// and the cost estimate. Unlike metrics, its reports are rates, so that a page has figures as soon as it opens.
+// Package usage measures a process's Kafka traffic, traffic with the nodes, and requests to the object store, for the web UI and the cost
+// estimate. Unlike metrics, the reports are rates, so that a page has figures as soon as it opens.
 package usage
 
 import (
@@ -54,14 +54,14 @@ func (m *Meter) SetTraffic(traffic func() broker.Traffic) {
 	m.traffic = traffic
 }
 
-// SetMetadataByNode sets the function that returns the metadata that the process has exchanged with each node since its start.
+// SetMetadataByNode sets the function that returns the metadata that the process has exchanged with each node since startup.
 func (m *Meter) SetMetadataByNode(metadataByNode func() map[string]int64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.metadataByNode = metadataByNode
 }
 
-// Observe is an objectstore.Interceptor. It runs a request to the object store, and counts the request, its duration and any failure.
+// Observe is an objectstore.Interceptor that runs a request to the object store, and counts the request, the duration and any failure.
 func (m *Meter) Observe(ctx context.Context, kind objectstore.Request, do func() error) error {
 	began := m.clock.Now()
 	err := do()
@@ -76,6 +76,7 @@ func (m *Meter) Observe(ctx context.Context, kind objectstore.Request, do func()
 	return err
 }
 
+// requestsOf returns the counters in c for a kind of request.
 func requestsOf(c *console.Counts, kind objectstore.Request) *console.Requests {
 	switch kind {
 	case objectstore.RequestPut:
@@ -102,7 +103,8 @@ func (m *Meter) Run(ctx context.Context) {
 	}
 }
 
-// sample appends the current totals to the samples, and drops the samples that the long period no longer needs.
+// sample appends the current totals to the samples, and drops the samples that are too old for the longest reported period
+// (console.LongPeriod).
 func (m *Meter) sample() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -121,7 +123,7 @@ func (m *Meter) refresh() (connections int64) {
 	return t.Connections
 }
 
-// startOf returns the index of the newest sample that is at least window old, or of the oldest sample if no sample is that old.
+// startOf returns the index of the newest sample that is at least window old, or else of the oldest sample.
 func (m *Meter) startOf(window time.Duration) int {
 	for i, s := range slices.Backward(m.samples) {
 		if m.totals.Ms-s.Ms >= window.Milliseconds() {
@@ -142,7 +144,8 @@ func (m *Meter) Report() console.Usage {
 	}
 }
 
-// metadataWithin returns the metadata bytes exchanged with each node in the window. It omits nodes without traffic, such as removed nodes.
+// metadataWithin returns the metadata bytes exchanged with each node in the window. Nodes without traffic, such as removed nodes, are
+// omitted.
 func (m *Meter) metadataWithin(window time.Duration) *console.MetadataTraffic {
 	was := m.samples[m.startOf(window)].metadataByNode
 	traffic := &console.MetadataTraffic{ByNode: map[string]int64{}}
@@ -154,7 +157,8 @@ func (m *Meter) metadataWithin(window time.Duration) *console.MetadataTraffic {
 	return traffic
 }
 
-// within returns the growth of the counts during the window.
+// within returns the growth of the counts during the window. The growth is the current totals minus the sample from the start of the
+// window.
 func (m *Meter) within(window time.Duration) console.Counts {
 	now := m.totals
 	was := m.samples[m.startOf(window)]

@@ -25,7 +25,7 @@ type Catalog struct {
 
 var _ api.GuardedService = (*Catalog)(nil)
 
-// catalogRoutes maps each endpoint, in the form that the config response announces, to its handler. This catalog uses no {prefix}.
+// catalogRoutes maps each endpoint, in the form that the config response announces, to a handler. This catalog uses no {prefix}.
 var catalogRoutes = map[string]func(*Catalog, *http.Request, *access.Identity) (any, error){
 	"GET /v1/{prefix}/namespaces":                            (*Catalog).listNamespaces,
 	"GET /v1/{prefix}/namespaces/{namespace}":                (*Catalog).loadNamespace,

@@ -17,7 +17,7 @@ const maxLoads = 32
 // loadAction is the audit log's name for loading a table.
 const loadAction = "load-table"
 
-// find returns the table that a request names. A table that the caller may not describe is reported as nonexistent, but the audit log
+// find returns the table named in a request's path. A table that the caller may not describe is reported as nonexistent, but the audit log
 // records the denied action.
 func (c *Catalog) find(r *http.Request, caller *access.Identity, action string) (*ops.TableInfo, error) {
 	name := strings.ToLower(r.PathValue("table"))
@@ -42,7 +42,8 @@ func (c *Catalog) find(r *http.Request, caller *access.Identity, action string) 
 	return &t.TableInfo, nil
 }
 
-// authorize checks a permission on a table's topic. A denial also names the table, because its name may differ from the topic's name.
+// authorize checks a permission on a table's topic. A denial also names the table, because the table's name may differ from the topic's
+// name.
 func (c *Catalog) authorize(caller *access.Identity, operation access.Operation, t *ops.TableInfo, action string) error {
 	return c.guard.AuthorizeRequest(caller, operation.Topic(t.TopicName), fmt.Sprintf("%s %q", action, t.Name))
 }
@@ -58,7 +59,7 @@ type loadedTable struct {
 	Config   map[string]string `json:"config"`
 }
 
-// loadTable serves Iceberg's loadTable request: it returns a table's current metadata to a caller who may read the table's topic, and
+// loadTable serves Iceberg's loadTable request by returning a table's current metadata to a caller who may read the table's topic, and
 // records the access in the audit log.
 func (c *Catalog) loadTable(r *http.Request, caller *access.Identity) (any, error) {
 	t, err := c.find(r, caller, loadAction)

@@ -26,7 +26,7 @@ func ColumnsOf(metadata []byte) ([]Column, error) {
 	return flatten("", decoded.Schema().Root), nil
 }
 
-// flatten lists the columns below parent. It replaces each struct with the struct's fields, which are named by their dotted paths.
+// flatten lists the columns below parent. Each struct is replaced with the struct's fields, which are named by their dotted paths.
 func flatten(prefix string, parent *columns.Column) (all []Column) {
 	for _, c := range parent.Children {
 		if c.Kind == datum.Struct {
@@ -38,8 +38,8 @@ func flatten(prefix string, parent *columns.Column) (all []Column) {
 	return all
 }
 
-// descriptionOf returns the description of a column. The stored doc of _kafka.other_fields cannot describe that column, because all
-// releases parse the doc to determine the column's kind.
+// descriptionOf returns the description of a column. The stored doc of _kafka.other_fields cannot serve as a description, because all
+// releases parse the doc text to determine the column's kind.
 func descriptionOf(prefix string, c *columns.Column) string {
 	if prefix+c.Name == "_kafka.other_fields" {
 		return "The record's values that have no column, as JSON text"
@@ -57,8 +57,9 @@ type Notes struct {
 	SkippedOffsets int64 `json:"skipped_offsets,omitzero"`
 }
 
-// NotesOf returns the table.column.types declarations that are not in effect, and the number of offsets that the table skipped at its
-// creation. metadata is what the catalog serves for the table, and config is the table's config.
+// NotesOf returns the table.column.types declarations that are not in effect, and the number of offsets that the topic had already deleted
+// when the table was created. A waiting declaration takes effect only with a rewrite, and an unmatched declaration names a field that has
+// had no value. metadata is what the catalog serves for the table, and config is the table's config.
 func NotesOf(metadata []byte, config map[string]string) (notes Notes, _ error) {
 	var served struct {
 		Properties map[string]string `json:"properties"`

@@ -40,7 +40,7 @@ type Config struct {
 	Store Store
 	// CheckStore returns an error if no table may be created in Store or moved there.
 	CheckStore func(context.Context) error
-	// Broker is the name of this process's broker, and Dial connects to it.
+	// Broker is the name of this process's broker, and Dial connects to the broker.
 	Broker    string
 	Dial      func() (net.Conn, error)
 	ClusterID func() string
@@ -50,14 +50,14 @@ type Config struct {
 	// Registry returns the schema registry client, and is first called once a table exists. isOwn is true if the registry is this cluster's
 	// own.
 	Registry func() (client *serde.Client, isOwn bool)
-	// DefaultMaxLag replaces the default of table.max.lag.ms, unless it is 0.
+	// DefaultMaxLag replaces the default of table.max.lag.ms, unless DefaultMaxLag is 0.
 	DefaultMaxLag     time.Duration
 	SnapshotRetention time.Duration
 	Logger            *slog.Logger
 	Registerer        prometheus.Registerer
 }
 
-// Converter converts topics to tables on one broker. It runs a follower for each table.
+// Converter converts topics to tables on one broker, with a follower for each table.
 type Converter struct {
 	Config
 	registry  func() *convert.Registry
@@ -76,6 +76,7 @@ func NewConverter(config Config) *Converter {
 	c := &Converter{Config: config, now: time.Now}
 	c.Plane = servedErasures{config.Plane}
 	c.registry = sync.OnceValue(c.openRegistry)
+	// The size limit of a data file is an eighth of the process's memory limit, which SetMemoryLimit(-1) only reads.
 	c.fileBytes = min(max(debug.SetMemoryLimit(-1)/8, minFileBytes), maxFileBytes)
 	c.memory = semaphore.NewWeighted(c.fileBytes + workBytes + workBytes/4) // enough for one large round plus small rounds
 	c.reads = newSharedReads(c, c.fileBytes/2)
@@ -90,8 +91,8 @@ func NewConverter(config Config) *Converter {
 	return c
 }
 
-// openRegistry returns the schema registry client for rounds. Only the cluster's built-in registry needs the control plane, to check
-// whether the registry's topic is in the trash.
+// openRegistry returns the schema registry client for rounds. Only the cluster's built-in registry (isOwn) needs the control plane, to
+// check whether the registry's topic is in the trash.
 func (c *Converter) openRegistry() *convert.Registry {
 	client, isOwn := c.Registry()
 	if isOwn {

@@ -8,11 +8,11 @@ import (
 )
 
 // servedErasures wraps the control plane for a converter, so that a table's Erased also counts the erasures that wait only for the AWS Glue
-// catalog to be updated. A broker has no work left for those erasures, and must not rewind the table to a version before them.
+// catalog to be updated. A broker has no work left for such erasures, and must not rewind the table to a version before such an erasure.
 type servedErasures struct{ Plane }
 
-// ListTables lists the tables. It counts an erasure as finished if the erasure waits only for the AWS Glue catalog to be updated, because a
-// broker has no work left for that erasure.
+// ListTables lists the tables. Each table's count of finished erasures (Erased) also includes the erasures that wait only for the AWS Glue
+// catalog to be updated, because a broker has no work left for such an erasure.
 func (p servedErasures) ListTables(ctx context.Context, r *ops.ListTablesRequest, options ...api.Option) (*ops.ListTablesResponse, error) {
 	listed, err := p.Plane.ListTables(ctx, r, options...)
 	if err != nil {
@@ -24,8 +24,8 @@ func (p servedErasures) ListTables(ctx context.Context, r *ops.ListTablesRequest
 	return listed, nil
 }
 
-// DescribeTable describes a table. It counts an erasure as finished if the erasure waits only for the AWS Glue catalog to be updated,
-// because a broker has no work left for that erasure.
+// DescribeTable describes a table. The count of finished erasures (Erased) also includes the erasures that wait only for the AWS Glue
+// catalog to be updated, because a broker has no work left for such an erasure.
 func (p servedErasures) DescribeTable(
 	ctx context.Context, r *ops.DescribeTableRequest, options ...api.Option,
 ) (*ops.DescribeTableResponse, error) {

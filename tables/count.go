@@ -23,8 +23,9 @@ import (
 // maxCounting is the time after which a count returns a partial result and a cursor.
 const maxCounting = 3 * time.Second
 
-// Digests returns the concatenated digests of keys or values, for an ops.EraseTableRowsRequest. A key with several fields is given as a
-// JSON object. A value gets a second digest if its canonical form differs from the given text.
+// Digests returns the concatenated digests (hashes) of the keys or values to erase, for an ops.EraseTableRowsRequest. A key with several
+// fields is given as a JSON object. A value gets a second digest if the given text is a JSON object or a timestamp that is not in canonical
+// form.
 func Digests(table store.TableID, values []string) (digests []byte) {
 	for _, value := range values {
 		digest := erase.DigestOf(table, []byte(value))
@@ -37,7 +38,8 @@ func Digests(table store.TableID, values []string) (digests []byte) {
 	return digests
 }
 
-// storedSpelling returns the canonical form in which a search compares a JSON object or a timestamp. Any other value is returned unchanged.
+// storedSpelling returns the canonical form in which an erasure compares a JSON object or a timestamp. Any other value is returned
+// unchanged.
 func storedSpelling(value string) string {
 	if strings.HasPrefix(value, "{") {
 		return string(rowkey.JSONWithNames([]byte(value)))
@@ -50,7 +52,7 @@ func storedSpelling(value string) string {
 
 // RowCount describes what an erasure would find in a part of a table.
 type RowCount struct {
-	// Columns lists the paths that the erasure request must use, so that the erasure still finds its columns after a rewrite.
+	// Columns lists the paths that the erasure request must use, so that the erasure still finds the columns after a rewrite.
 	Columns []string
 	// Rows counts the rows that would be erased. Unsearched counts the rows that could contain the key or value only in undecoded bytes.
 	Rows, Unsearched int64
@@ -60,7 +62,7 @@ type RowCount struct {
 	HistoryThrough int64
 	// NamedColumns lists the columns whose field name is one of the searched keys or values.
 	NamedColumns []string
-	// Next is the cursor that continues the count. It is empty at the end of the table.
+	// Next is the cursor that continues the count. Next is empty at the end of the table.
 	Next string
 }
 
@@ -80,6 +82,7 @@ func (s Store) CountRows(ctx context.Context, t *ops.TableInfo, r *ops.EraseTabl
 		paths = append(paths, lasting)
 	}
 	c.search = erase.NewSearch(t.TableID, c.table.Schema(), []ops.TableErasure{{Columns: r.Columns, Digests: r.Digests}})
+	// Unless keys are raw bytes, a key with an unknown schema could not be decoded. Such rows are counted as Unsearched.
 	if !convert.HasRawKeys(t.Config) {
 		c.search.CountUndecodedKeys()
 	}
@@ -91,7 +94,7 @@ func (s Store) CountRows(ctx context.Context, t *ops.TableInfo, r *ops.EraseTabl
 }
 
 // CountOtherSpellings is like CountRows, but searches the fields whose names differ from the request's columns only in case or word
-// separators, such as userId and user_id. The result's Columns lists the paths of those fields.
+// separators, such as userId and user_id. The result's Columns lists the paths of the matching fields.
 func (s Store) CountOtherSpellings(ctx context.Context, t *ops.TableInfo, r *ops.EraseTableRowsRequest, after string) (*RowCount, error) {
 	c, err := s.newCounter(ctx, t, after)
 	if err != nil {
@@ -99,7 +102,7 @@ func (s Store) CountOtherSpellings(ctx context.Context, t *ops.TableInfo, r *ops
 	}
 	c.search = erase.NewSpellingSearch(t.TableID, c.table.Schema(), &ops.TableErasure{Columns: r.Columns, Digests: r.Digests})
 	var next string
-	// A field without a column is stored in _kafka.other_fields. That is possible if rows were missed, or at the column limit.
+	// A field without a column is stored in _kafka.other_fields. Such fields can exist if rows were missed, or at the column limit.
 	mayHaveOtherFields := c.table.Missed.Written.Rows > 0 || c.table.Schema().IsFull()
 	if c.search.HasOtherColumns() || mayHaveOtherFields {
 		next, err = c.count(ctx)
@@ -109,7 +112,8 @@ func (s Store) CountOtherSpellings(ctx context.Context, t *ops.TableInfo, r *ops
 	}, err
 }
 
-// newCounter loads the table version that the cursor after refers to, and returns a counter. The caller must set the counter's search.
+// newCounter loads the table version that the paging cursor (after) refers to, and returns a counter for one page of CountRows or
+// CountOtherSpellings. The caller must set the counter's search.
 func (s Store) newCounter(ctx context.Context, t *ops.TableInfo, after string) (*counter, error) {
 	at, err := parseCountCursor(after, t.Metadata)
 	if err != nil {
@@ -125,8 +129,9 @@ func (s Store) newCounter(ctx context.Context, t *ops.TableInfo, after string) (
 	return c, nil
 }
 
-// lastingPath returns the form of a column path that stays valid after a rewrite, or an error if the table has no such column. It also
-// accepts a field without a column, if the table has reached its column limit or the ledger reports such fields.
+// lastingPath returns the form of a column path that stays valid after a rewrite, or an error if the table has no such column. A path
+// without a column is also accepted if the table may store the field in _kafka.other_fields: the table has reached the column limit, or the
+// ledger reports fields that did not fit into a column.
 func lastingPath(table *iceberg.Table, path string) (string, error) {
 	if lasting := table.Schema().LastingPath(path); lasting != "" {
 		return table.Schema().LastingSpelling(lasting), nil
@@ -160,8 +165,9 @@ type countCursor struct {
 // The values of countCursor.Snapshot while the current files are searched, before and after the first match.
 const beforeMatch, afterMatch = 0, -1
 
-// parseCountCursor parses the output of countCursor.String. An empty text means the first file of the version whose metadata path is
-// current. The text comes from a client, so it may only name a file that cpnode wrote in the table's metadata directory.
+// parseCountCursor parses the output of countCursor.String. The cursor is a position among the files of one table version. An empty text
+// means the first file of the current version, whose metadata path is the argument current. The text comes from a client, and so may only
+// name a file that cpnode wrote in the table's metadata directory.
 func parseCountCursor(text, current string) (countCursor, error) {
 	if text == "" {
 		return countCursor{metadata: current}, nil
@@ -199,8 +205,9 @@ type counter struct {
 	until  time.Time
 }
 
-// count counts matching rows until the deadline, and returns the cursor of the next page, or "" at the end. It searches the current
-// snapshot first. It searches earlier snapshots only if no current row matches, because a match there would expire all of them anyway.
+// count counts the rows that an erasure would remove, until the deadline, and returns the cursor of the next page, or "" at the end. The
+// current snapshot is searched first. Earlier snapshots are searched only if no current row matches, because erasing a current row expires
+// all earlier snapshots anyway. historyThrough is the time of the last snapshot that the erasure would expire.
 func (c *counter) count(ctx context.Context) (next string, _ error) {
 	// Both beforeMatch and afterMatch mean that the cursor is still in the current snapshot's files.
 	if c.at.Snapshot <= beforeMatch {
@@ -229,7 +236,8 @@ func (c *counter) count(ctx context.Context) (next string, _ error) {
 	return c.at.String(), err
 }
 
-// countCurrent counts the matching rows in the current snapshot's files. It stops at the deadline, after at least one file.
+// countCurrent counts the rows that an erasure would remove from the current snapshot's files, skipping the c.at.Files files that are
+// already counted. Counting stops at the deadline, after at least one file.
 func (c *counter) countCurrent(ctx context.Context) (isDone bool, _ error) {
 	errPaused := errors.New("paused")
 	from := c.at.Files

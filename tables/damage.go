@@ -87,8 +87,8 @@ func check(ctx context.Context, folder *iceberg.Folder, t *ops.TableInfo) (damag
 	return damaged, err
 }
 
-// checkDataFiles lists the directory, and calls collect for each file in sizes that is missing or has the wrong size. named is the table's
-// Damage field. The files that it lists are also downloaded and verified.
+// checkDataFiles lists the directory, and calls collect for each file in sizes (the expected size by path) that is missing or has the wrong
+// size. named is the table's Damage field. The files listed in named are also downloaded and verified.
 func checkDataFiles(ctx context.Context, folder *iceberg.Folder, sizes map[string]int64, named string, collect func(error) error) error {
 	var failure error
 	err := folder.List(ctx, func(o objectstore.Object) bool {

@@ -14,7 +14,7 @@ import (
 
 // EachFile calls visit with the object key of each file that is reachable from a table's current metadata. objects is the store that holds
 // the tables. EachFile skips the files that were written for versions up to after, and does not descend into a file for which visit returns
-// false. It returns false if a metadata file, manifest list or manifest is missing or corrupt.
+// false. The result is false if a metadata file, manifest list or manifest is missing or corrupt.
 func EachFile(ctx context.Context, objects objectstore.Store, t *store.Table, after int64, visit func(key string) bool) (bool, error) {
 	return EachSizedFile(ctx, objects, t, after, func(key string, _ int64) bool { return visit(key) })
 }
@@ -33,7 +33,7 @@ func EachSizedFile(
 }
 
 // CheckFile returns an error if the content of a table's file is corrupt. Files from releases before 0.7.0 have no checksum, except in
-// Parquet pages and compressed metadata. For those files, CheckFile verifies only that they can be decoded.
+// Parquet pages and compressed metadata. For such files, CheckFile verifies only that the content can be decoded.
 func CheckFile(key string, content []byte) error { return iceberg.CheckFile(key, content) }
 
 // concurrentLists limits the manifest lists of one table that are read concurrently, and also the manifests of each list.
@@ -49,8 +49,8 @@ type fileWalk struct {
 }
 
 // eachFile calls visit for a metadata file, and for the manifest lists, manifests and data files of all its snapshots. The calls are never
-// concurrent. eachFile descends into a file only if visit returns true. It continues after a missing or corrupt file, and returns the error
-// for the first such file separately from other errors.
+// concurrent. eachFile descends into a file only if visit returns true. The walk continues after a missing or corrupt file, and the error
+// for the first such file is returned as damage, separately from other errors.
 func eachFile(ctx context.Context, folder *iceberg.Folder, path string, visit func(path string, size int64) bool) (damage, _ error) {
 	w := &fileWalk{folder: folder, fn: visit}
 	if !w.visit(path, 0) {
@@ -83,7 +83,7 @@ func (w *fileWalk) visit(path string, size int64) bool {
 	return w.fn(path, size)
 }
 
-// keepDamage records the first error about a missing or corrupt file. It returns nil for such errors, and any other error unchanged.
+// keepDamage records the first error about a missing or corrupt file. The result is nil for such errors, and any other error unchanged.
 func (w *fileWalk) keepDamage(err error) error {
 	if !isDamage(err) {
 		return err

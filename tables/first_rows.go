@@ -47,12 +47,12 @@ type firstRows struct {
 	console.TableRows
 	folder *iceberg.Folder
 	root   *columns.Column
-	// places maps the id of each displayed column to its position in a row. A file does not contain columns that were added later.
+	// places maps the id of each displayed column to the column's position in a row. A file does not contain columns that were added later.
 	places map[int]int
 }
 
-// chooseColumns selects the columns to display: the timestamp and the first value columns. From _kafka it adds only the key of an upsert
-// table, and the error column if the table has undecoded rows.
+// chooseColumns selects the columns to display: the timestamp and the first value columns. From _kafka, only two fields are shown: the key
+// of an upsert table, and the error if some records could not be decoded (hasUndecoded).
 func (r *firstRows) chooseColumns(schema *columns.Schema, hasUndecoded bool) {
 	all := schema.Root.Children
 	kafka := *all[columns.Kafka]
@@ -80,7 +80,8 @@ func (r *firstRows) show(prefix string, shown ...*columns.Column) {
 	}
 }
 
-// addFile adds the rows of a file that are not deleted. It returns errEnoughRows once maxFirstRows is reached.
+// addFile adds the rows of a data file to the result of FirstRows, skipping deleted rows, and returns errEnoughRows once maxFirstRows is
+// reached.
 func (r *firstRows) addFile(ctx context.Context, e *iceberg.Entry) error {
 	if e.LiveRows() == 0 {
 		return nil
@@ -96,7 +97,7 @@ func (r *firstRows) addFile(ctx context.Context, e *iceberg.Entry) error {
 	return r.folder.Scan(ctx, &e.File, r.root, live, r.addRow)
 }
 
-// addRow adds a row's displayed cells to the result. It returns errEnoughRows once maxFirstRows is reached.
+// addRow adds a row's displayed cells to the result, and returns errEnoughRows once maxFirstRows is reached.
 func (r *firstRows) addRow(row *iceberg.Row) error {
 	cells := make([]*string, len(r.Columns))
 	r.fill(cells, row.Type, &row.Value)
@@ -107,7 +108,7 @@ func (r *firstRows) addRow(row *iceberg.Row) error {
 	return nil
 }
 
-// fill sets the cells for the fields of struct v. A field without a cell of its own, such as _kafka, is searched for displayed fields.
+// fill sets the cells for the fields of struct v. A field without a cell in r.places, such as _kafka, is searched for displayed fields.
 func (r *firstRows) fill(cells []*string, t *datum.Type, v *datum.Value) {
 	for i, field := range t.Fields {
 		value := &v.Items[i]
@@ -122,7 +123,8 @@ func (r *firstRows) fill(cells []*string, t *datum.Type, v *datum.Value) {
 	}
 }
 
-// cellText formats a value for display. Binary values that are valid UTF-8 are shown as text, so that users recognize their records.
+// cellText formats a value for display. A nested value becomes JSON of at most maxNestedBytes. Binary values that are valid UTF-8 are shown
+// as text, so that users recognize their records.
 func cellText(t *datum.Type, v *datum.Value) string {
 	if t.Kind == datum.Binary && utf8.Valid(v.Bytes) {
 		return string(v.Bytes)

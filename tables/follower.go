@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	// minPoll is the shortest wait between steps. It gives a state that lags behind the leader time to catch up with a commit.
+	// minPoll is the shortest wait between steps. The wait gives a state that lags behind the leader time to catch up with a commit.
 	minPoll = 20 * time.Millisecond
 	// maxPoll is the longest time until the table's broker notices a new config or a large backlog.
 	maxPoll = 5 * time.Second
@@ -30,7 +30,7 @@ type state uint8
 const (
 	// standingBy means that another broker works on the table, or that this broker is not allowed to.
 	standingBy state = iota
-	// unloaded means that it is this broker's turn, and that the broker must load or reload the metadata.
+	// unloaded means that this broker has the turn, and must load or reload the metadata.
 	unloaded
 	// unreadable means that loading the metadata has failed.
 	unreadable
@@ -94,7 +94,7 @@ func (f *follower) run(ctx context.Context) {
 	}
 }
 
-// await sleeps for wait. It returns early if a shared read delivers the table's records, or if this broker's rank changes. The rank is the
+// await sleeps for wait, but returns early if a shared read delivers the table's records, or if this broker's rank changes. The rank is the
 // broker's position in the order in which brokers take responsibility for the table.
 func (f *follower) await(ctx context.Context, wait time.Duration, rank int) {
 	until := time.Now().Add(wait)
@@ -117,8 +117,8 @@ type view struct {
 	share   *share // the records that a shared read has delivered for the table, or nil
 }
 
-// step runs the task that is due, if any, and returns the time until the next step. It also announces whether the table can take part in
-// the next shared read. rank is this broker's position in the table's order of brokers (see Converter.rank).
+// step runs the task that is due, if any, and returns the time until the next step. The step also announces (with an offer) whether the
+// table can take part in the next shared read. rank is this broker's position in the table's order of brokers (see Converter.rank).
 func (f *follower) step(ctx context.Context, rank int) time.Duration {
 	share := f.reads.take(f.reading)
 	defer share.release() // even an unused share must be released, or its memory would block the reads of other tables
@@ -154,8 +154,9 @@ func (f *follower) step(ctx context.Context, rank int) time.Duration {
 	return minPoll
 }
 
-// look reads the table's description with a stale read, and updates the follower's state. It returns a view if this broker should work on
-// the table (see hasTurn), and otherwise nil and the time until the next step.
+// look reads the table's description with a stale read, and updates the follower's state. If this broker should work on the table, look
+// returns a view: the description, the backlog and the maximum lag. Otherwise look returns nil and the time until the next step. rank is
+// this broker's position in the table's order of brokers, and the first broker normally does the work.
 func (f *follower) look(ctx context.Context, rank int) (*view, time.Duration) {
 	// This broker is not in service, or this cluster may not write the tables' files, for example after a restore.
 	if rank < 0 || !ops.OwnsTables(f.Lineage()) {

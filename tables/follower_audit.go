@@ -8,9 +8,9 @@ import (
 	"github.com/cpnode/cpnode/tables/internal/iceberg"
 )
 
-// isAuditDue reports whether the table's count of missed rows is incomplete in a way that no round will fix. A round counts new gaps, which
-// are offsets that the topic deleted before the table had them. But if a gap covers all new records, no round runs. A paused table counts
-// its gaps when it is resumed.
+// isAuditDue reports whether the table needs an audit, which adds to the ledger the missed rows that no round will count. Such rows either
+// predate feature level 12 (IsAudited is false), or are in gaps: offsets that the topic deleted before the table had the records. A round
+// counts new gaps, but no round runs if a gap covers all new records. A paused table's gaps are counted once the table is resumed.
 func (f *follower) isAuditDue(v *view) bool {
 	// An audit needs feature level 12, and an intact, committed version that is still current.
 	if f.table.Path == "" || f.table.Path != v.Metadata || v.Damage != "" || !f.hasLevel12() {
@@ -21,7 +21,8 @@ func (f *follower) isAuditDue(v *view) bool {
 	return hasUnseenGaps || (!f.table.Missed.IsAudited && !isBusy)
 }
 
-// runAudit runs the auditing task. Its commit changes only the table's ledger of missed rows.
+// runAudit counts the missed rows that the ledger does not cover yet, and then pauses the auditing task. The commit changes only the
+// ledger.
 func (f *follower) runAudit(ctx context.Context, v *view) {
 	err := f.withMemory(ctx, min(v.Totals.Bytes, workBytes), func() error { return f.audit(ctx) })
 	f.pause(auditing, min(passPause, v.maxLag))

@@ -14,7 +14,9 @@ func (f *follower) commit(ctx context.Context, t *ops.DescribeTableResponse, cha
 	return f.commitOn(ctx, f.table, t, change, r)
 }
 
-// commitOn is like commit, but applies the change to base, which may be any version of the table.
+// commitOn writes the Iceberg metadata that results from applying change to base, which may be any version of the table. commitOn then
+// commits the metadata in the state, provided that the table is still at t.Version. If change is nil, no metadata is written, and only r's
+// offsets and totals are committed.
 func (f *follower) commitOn(
 	ctx context.Context, base *iceberg.Table, t *ops.DescribeTableResponse, change *iceberg.Change, r *ops.CommitTableRequest,
 ) error {
@@ -56,8 +58,8 @@ func (f *follower) commitOn(
 	return nil
 }
 
-// offsetsAfter returns the table's offset in each partition after a commit. A normal commit moves to the end of each range, and a rewind
-// moves back to the start.
+// offsetsAfter returns the table's offset in each partition after a commit. A normal commit moves to the end of each offset range in r, and
+// a rewind moves back to the start.
 func offsetsAfter(t *ops.DescribeTableResponse, r *ops.CommitTableRequest) []int64 {
 	offsets := make([]int64, len(t.Partitions))
 	for i, p := range t.Partitions {

@@ -13,7 +13,8 @@ import (
 // fullPause is the longest pause between the rounds of an upsert table that has too many keys.
 const fullPause = time.Minute
 
-// runRound runs the converting task. After a failure it pauses the task, for a time that depends on the error.
+// runRound runs a round, and records the duration and the outcome. After a failure, rounds pause for a time that depends on the error. If
+// the last commit's metadata file is missing from the store, the table is reloaded instead.
 func (f *follower) runRound(ctx context.Context, v *view) {
 	if f.hasLostLastCommit(ctx) {
 		f.setState(unloaded)
@@ -23,7 +24,7 @@ func (f *follower) runRound(ctx context.Context, v *view) {
 	s := &f.schedule
 	s.lastRound = v.share.beganOr(f.now())
 	err := f.convert(ctx, v)
-	// roundTime estimates the duration of the next round. It rises immediately after a slow round, and decays gradually.
+	// roundTime estimates the duration of the next round. The estimate rises immediately after a slow round, and decays gradually.
 	if v.Location == f.folder.URL { // not timed otherwise: the first commit also waits for CheckStore
 		s.roundTime = max(f.now().Sub(s.lastRound), s.roundTime*3/4)
 	}
@@ -62,8 +63,8 @@ func (f *follower) convert(ctx context.Context, v *view) error {
 	}
 }
 
-// roundBytes returns the size limit of a round, and the memory to reserve for it. The limit applies to the round's files, or to its records
-// in an upsert table.
+// roundBytes returns the size limit of a round, and the memory to reserve for the round. The limit applies to the round's files, or to the
+// round's records in an upsert table.
 func (f *follower) roundBytes(backlog Backlog) (maxBytes, memory int64) {
 	// Files are rarely larger than the records in the log. But the records may be compressed there, and are buffered uncompressed.
 	const slack, expansion = 2 << 20, 8
@@ -75,7 +76,8 @@ func (f *follower) roundBytes(backlog Backlog) (maxBytes, memory int64) {
 	return maxBytes, maxBytes + min(expansion*backlog.Bytes, workBytes)
 }
 
-// tryRound runs and commits a round. If numeric columns must be joined first, it commits nothing and returns the join.
+// tryRound runs and commits a round. If the round would split an integer field by adding a column for fractions, tryRound commits nothing
+// and returns a join: the rewrite of the stored files with a single column of doubles.
 func (f *follower) tryRound(ctx context.Context, v *view) (join *numberJoin, _ error) {
 	maxBytes, memory := f.roundBytes(v.backlog)
 	err := f.withMemory(ctx, memory, func() error {

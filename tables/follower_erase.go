@@ -11,15 +11,15 @@ import (
 	"github.com/cpnode/cpnode/tables/internal/iceberg"
 )
 
-// An erasure removes the rows with certain keys or values, for example for a GDPR request. It begins once the table has all records from
-// before the request. It ends when it has searched all files that existed at that moment, including the files of earlier snapshots. Rows of
-// later records are recognized by their offsets, and are kept.
+// An erasure removes the rows with certain keys or values, for example for a GDPR request. An erasure begins once the table has all records
+// from before the request. The erasure ends after searching all files that existed at the beginning, including the files of earlier
+// snapshots. Rows of later records are recognized by their offsets, and are kept.
 //
 // The table is never rewound to a version from before the end of an erasure. No record that the erasure covers is therefore converted
 // again, and nothing about the erasure has to be remembered.
 
-// hasAllBefore reports whether a table has all stable records that an erasure covers. The result is always true for a table that is not
-// active, because such a table gets no more records.
+// hasAllBefore reports whether a table has all stable records that an erasure covers, which are the records below the erasure's end offsets
+// (e.Ends). The result is always true for a table that is not active, because such a table gets no more records.
 func hasAllBefore(t *ops.DescribeTableResponse, e *ops.TableErasure) bool {
 	isMissingRecords := func(p ops.TablePartition) bool {
 		return int(p.Partition) < len(e.Ends) && p.Offset < min(p.EndOffset, e.Ends[p.Partition])
@@ -28,7 +28,7 @@ func hasAllBefore(t *ops.DescribeTableResponse, e *ops.TableErasure) bool {
 }
 
 // erasureEnds returns, by partition, the first offset that an upsert table's oldest pending erasure does not cover. It returns nil if no
-// erasure is pending, or if the table is not an upsert table.
+// erasure is pending, or if the table is not an upsert table. t.Erasures counts the requested erasures, and t.Erased the finished erasures.
 func (f *follower) erasureEnds(ctx context.Context, t *ops.DescribeTableResponse) ([]int64, error) {
 	if t.Erased == t.Erasures || !isKeyed(&t.TableInfo) {
 		return nil, nil
@@ -40,16 +40,17 @@ func (f *follower) erasureEnds(ctx context.Context, t *ops.DescribeTableResponse
 	return waiting.Erasures[0].Ends, nil
 }
 
-// erase runs one pass of the requested erasures. It returns errTableChanged while the table is still missing records that the oldest
-// erasure covers.
+// erase runs one pass of the requested erasures. erase returns errTableChanged while the table is still missing records that the oldest
+// erasure covers. The progress is kept in the table's metadata (Tasks), where Erasing is the number of the last request that the running
+// erasure serves.
 func (f *follower) erase(ctx context.Context, t *ops.DescribeTableResponse) error {
 	waiting, err := f.Plane.GetTableErasures(ctx, &ops.GetTableErasuresRequest{TableID: f.id})
 	if err != nil {
 		return err
 	}
 	tasks := f.table.Tasks
-	// No erasure is running, so begin one. It must search all existing files, which have sequence numbers below RedoBelow. It serves the
-	// requests up to the last one for which the table has all covered records.
+	// No erasure is running, so begin an erasure, which must search all existing files. These files have sequence numbers below RedoBelow.
+	// The erasure serves the requests up to the last request for which the table has all covered records.
 	if tasks.RedoBelow == 0 {
 		tasks.RedoBelow = f.table.Current().SequenceNumber + 1
 		for _, e := range waiting.Erasures {
@@ -66,7 +67,7 @@ func (f *follower) erase(ctx context.Context, t *ops.DescribeTableResponse) erro
 		return errTableChanged
 	}
 	search := erase.NewSearch(f.id, f.table.Schema(), served)
-	// Record the inferred columns in which erased rows had values, so that a later rewrite can drop those that are now empty.
+	// Record the inferred columns in which erased rows had values, so that a later rewrite can drop the columns that are now empty.
 	namesEmptied := f.hasLevel12() && convert.Infers(t.Config)
 	if namesEmptied {
 		search.NameEmptiedColumns()

@@ -11,7 +11,7 @@ import (
 	"github.com/cpnode/cpnode/tables/internal/iceberg"
 )
 
-// runLoad runs the loading task. After a failure it reports the error, and pauses the task.
+// runLoad loads the table's Iceberg metadata. After a failure, runLoad reports the error, and pauses loading with a backoff.
 func (f *follower) runLoad(ctx context.Context, v *view) {
 	err := f.load(ctx, v.DescribeTableResponse)
 	if err == nil {
@@ -22,8 +22,8 @@ func (f *follower) runLoad(ctx context.Context, v *view) {
 	f.pause(loading, retries.Delay(f.failed))
 }
 
-// current reads the table's description with a linearizable read, and loads the matching metadata into f.table. If the table is new, or
-// its location is in another store, current first checks that all nodes and brokers have the same table.store.url. The next commit sets
+// current reads the table's description with a linearizable read, and loads the matching metadata into f.table. If the table is new, or the
+// table's location is in another store, current first checks that all nodes and brokers have the same table.store.url. The next commit sets
 // the location to this broker's store, so without the check a misconfigured broker would create or move the table there.
 func (f *follower) current(ctx context.Context) (*ops.DescribeTableResponse, error) {
 	t, err := f.Plane.DescribeTable(ctx, &ops.DescribeTableRequest{TableID: f.id})
@@ -86,7 +86,7 @@ func (f *follower) firstSchema(t *ops.DescribeTableResponse) *columns.Schema {
 
 // confirmDamage checks an error from reading the files of t. A file counts as missing or corrupt only if t is still the current version.
 // Otherwise confirmDamage returns errTableChanged: while this broker was stalled, another broker may have replaced the file, and the leader
-// may have deleted it.
+// may have deleted the file.
 func (f *follower) confirmDamage(ctx context.Context, t *ops.DescribeTableResponse, failure error) error {
 	if !isDamage(failure) {
 		return failure

@@ -15,8 +15,8 @@ import (
 // passPause is the pause after a pass that has failed or changed nothing.
 const passPause = time.Minute
 
-// retentionPause is the pause after the leader has rejected a commit that drops expired days. It equals the default time that the clocks
-// need to settle.
+// retentionPause is the pause after the leader has rejected a commit that drops expired days. The pause equals the default time that the
+// clocks need to settle.
 const retentionPause = 5 * time.Minute
 
 // upkeep holds a follower's state for the maintenance of a table.
@@ -31,7 +31,7 @@ type upkeep struct {
 }
 
 // noticeDamage makes the follower reload the table when the table's Damage field changes, because a file may have been restored, or the
-// metadata may need repair.
+// metadata may need repair. If the field is now empty, passes stop skipping files.
 func (f *follower) noticeDamage(t *ops.DescribeTableResponse) {
 	u := &f.upkeep
 	if t.Damage == u.damage {
@@ -53,7 +53,8 @@ func (f *follower) isPassDue(v *view) bool {
 	return f.upkeep.more || f.rules(v.DescribeTableResponse).IsDue(f.folder, f.table, f.upkeep.lastPass)
 }
 
-// runPass runs the maintaining task. A failed pass does not delay new rows.
+// runPass runs one maintenance pass, such as a merge of files. Maintenance then pauses, unless the pass has committed, has succeeded on an
+// upsert table, or has found a new missing or corrupt file for the next pass to skip. A failed pass does not delay new rows.
 func (f *follower) runPass(ctx context.Context, v *view) {
 	var committed bool
 	err := f.withMemory(ctx, f.passBytes(v.DescribeTableResponse), func() (err error) {
@@ -72,7 +73,8 @@ func (f *follower) runPass(ctx context.Context, v *view) {
 	}
 }
 
-// runRequest runs the serving task: one pass of a requested rewrite or erasure.
+// runRequest runs one pass of a requested rewrite or erasure. This task is called serving, and the task that runs rounds is called
+// converting. A failure is kept in requestFailure, to be reported as the table's problem.
 func (f *follower) runRequest(ctx context.Context, v *view) {
 	err := f.withMemory(ctx, f.passBytes(v.DescribeTableResponse), func() error {
 		current, err := f.current(ctx)
@@ -99,8 +101,8 @@ func (f *follower) runRequest(ctx context.Context, v *view) {
 }
 
 // nextRequest returns the function that runs the next pass of a requested erasure or rewrite, or nil if no request is pending. A request
-// that has begun ends before the next one begins, because both track their progress in Tasks.RedoBelow. A table without a commit, whose
-// Path is empty, runs no request.
+// that has begun ends before the next request begins, because both track their progress in Tasks.RedoBelow. A table without a commit, whose
+// Path is empty, runs no request. t.Erasures and t.Rewrites count the requests, and Erased and Rewritten count the finished requests.
 func (f *follower) nextRequest(t *ops.DescribeTableResponse) func(context.Context, *ops.DescribeTableResponse) error {
 	switch tasks := &f.table.Tasks; {
 	case f.table.Path == "":
@@ -126,7 +128,7 @@ func (f *follower) maintenance(t *ops.DescribeTableResponse, origin iceberg.Orig
 }
 
 // rules returns the current settings for maintenance. With table.retention.ms, the days before FirstDay are dropped, unless dropping is
-// paused because the leader has rejected such a commit.
+// paused because the leader has rejected such a commit. RedoBelow is nonzero while a rewrite or an erasure is running.
 func (f *follower) rules(t *ops.DescribeTableResponse) *maintain.Rules {
 	now := f.now()
 	rules := &maintain.Rules{Now: now, FileBytes: f.fileBytes, ExpireBefore: now.Add(-f.SnapshotRetention), Damaged: f.upkeep.damaged}
@@ -137,7 +139,7 @@ func (f *follower) rules(t *ops.DescribeTableResponse) *maintain.Rules {
 	return rules
 }
 
-// pass runs one maintenance pass, and commits the change, if there is one.
+// pass runs one maintenance pass, and commits the change, if any.
 func (f *follower) pass(ctx context.Context) (committed bool, _ error) {
 	t, err := f.current(ctx)
 	if err != nil {
@@ -167,8 +169,8 @@ func (f *follower) pass(ctx context.Context) (committed bool, _ error) {
 	return result.Change != nil, nil
 }
 
-// skipDamagedFile handles an error about a missing or corrupt file. It makes later passes skip the file, and adds the file to the table's
-// Damage field. It reports whether err is about such a file, and the file was not already skipped.
+// skipDamagedFile handles an error about a missing or corrupt file. Later passes skip the file, and the file is added to the table's Damage
+// field. The result is true if err is about such a file, and the file was not already skipped.
 func (f *follower) skipDamagedFile(ctx context.Context, t *ops.DescribeTableResponse, err error) bool {
 	damage, ok := errors.AsType[*iceberg.Damage](err)
 	if !ok || f.upkeep.damaged[damage.Path] {

@@ -13,9 +13,9 @@ import (
 	"github.com/cpnode/cpnode/tables/internal/maintain"
 )
 
-// A round is not committed if it would split an integer field, by adding a second column for fractional values. The table's files are first
-// rewritten with a single column of doubles, in one commit that adds no rows. This is called a join. The round then runs again, so no
-// snapshot contains the split.
+// A round is not committed if the round would split an integer field, by adding a second column for fractional values. The table's files
+// are first rewritten with a single column of doubles, in one commit that adds no rows. This is called a join. The round then runs again,
+// so no snapshot contains the split.
 
 const (
 	// maxJoinedFiles limits the files of a table that is joined. One rewrite pass handles this many files, with a total size of up to half
@@ -35,9 +35,9 @@ type numberJoin struct {
 	joined *columns.Schema
 }
 
-// runWithoutSplits runs a round, and returns its result. If the round would split an integer field by adding a column for fractions, it
-// instead returns a join, which rewrites the stored files with one column of doubles. If the round itself added the integer column, no
-// stored file has that column, so the round is simply repeated with the joined schema.
+// runWithoutSplits runs a round, and returns the result. If the round would split an integer field by adding a column for fractions,
+// runWithoutSplits instead returns a join, which rewrites the stored files with one column of doubles. If the round itself added the
+// integer column, no stored file has the column, so the round is simply repeated with the joined schema.
 func (f *follower) runWithoutSplits(ctx context.Context, job *convert.Job) (*convert.Result, *numberJoin, error) {
 	for {
 		result, err := convert.Run(ctx, job)
@@ -62,9 +62,9 @@ func (f *follower) isStored(split columns.NumberSplit) bool {
 	return split.Whole.ID <= f.table.Schema().LastColumnID
 }
 
-// splitsToJoin returns the fields that a round has split into an integer column and a double column, and that can be joined automatically
-// without rounding an integer. Any other split is committed, and its rows count as missed. splitsToJoin returns errJoinWaits if a join is
-// needed but cannot run yet.
+// splitsToJoin returns the fields that a round has split into an integer column and a double column, and that can be joined into one column
+// of doubles automatically without rounding an integer. Any other split is committed, and the affected rows count as missed. splitsToJoin
+// returns errJoinWaits if a join is needed but cannot run yet.
 func (f *follower) splitsToJoin(ctx context.Context, job *convert.Job, result *convert.Result) ([]columns.NumberSplit, error) {
 	t := job.Table
 	// Only tables that infer their types, and were created or rewritten at feature level 11 or later, join columns automatically.
@@ -77,7 +77,8 @@ func (f *follower) splitsToJoin(ctx context.Context, job *convert.Job, result *c
 	mayRewrite := isSmall && isIntact
 	// A requested rewrite or erasure is running.
 	isBusy := f.table.RedoBelow != 0
-	// Keep only the joins that need neither a rewrite of stored files nor a wait.
+	// If the stored files cannot be rewritten, keep only the splits whose integer column is not yet stored, and none while a request is
+	// running.
 	if !mayRewrite {
 		splits = slices.DeleteFunc(splits, func(split columns.NumberSplit) bool { return isBusy || f.isStored(split) })
 	}
@@ -111,8 +112,9 @@ func (f *follower) abandonJoinOnDamage(ctx context.Context, t *ops.DescribeTable
 	return err
 }
 
-// joinNumbers rewrites all files of the table in one commit, so that each split numeric field has a single column of doubles. It then
-// pauses further joins for a time proportional to the table's size.
+// joinNumbers rewrites all files of the table in one commit, so that each split numeric field has a single column of doubles. Further joins
+// then pause for a time proportional to the table's size. join.split is the schema with both the integer and the double columns, and
+// join.joined is the resulting schema.
 func (f *follower) joinNumbers(ctx context.Context, join *numberJoin) error {
 	t := join.job.Table
 	return f.withMemory(ctx, f.passBytes(t), func() error {

@@ -22,7 +22,8 @@ func isFailure(ctx context.Context, err error) bool {
 	return err != nil && !isExpected
 }
 
-// report keeps the Split and Problem fields of a loaded table up to date in the state, even while the table needs no round.
+// report keeps the Split and Problem fields of a loaded table up to date in the state, even while the table needs no round. Split lists the
+// split fields, and Problem holds the error that operators see.
 func (f *follower) report(ctx context.Context, v *view) {
 	if f.state != loaded {
 		return
@@ -36,8 +37,9 @@ func (f *follower) report(ctx context.Context, v *view) {
 	}
 }
 
-// reportOutcome logs a failed load or round. After repeated failures it stores the error in the table's Problem field, and after a success
-// it clears that error.
+// reportOutcome logs a failed load or round. After repeated failures the error is stored in the table's Problem field, and a success clears
+// the error. After a success, the field still reports a failed rewrite or erasure, or an upsert table that was written as append-only
+// (checkMode).
 func (f *follower) reportOutcome(ctx context.Context, t *ops.DescribeTableResponse, err error) {
 	own := "broker " + f.Broker + ": "
 	switch {
@@ -65,7 +67,7 @@ func (f *follower) reportOutcome(ctx context.Context, t *ops.DescribeTableRespon
 	}
 }
 
-// checkMode returns an error for an upsert table that a 0.5.0 broker has created. That release has no table modes, so it stores no key
+// checkMode returns an error for an upsert table that a 0.5.0 broker has created. That release has no table modes, and stores no key
 // hashes, without which no later broker can replace a row.
 func (f *follower) checkMode(t *ops.DescribeTableResponse) error {
 	isAppendOnly := f.state == loaded && !f.table.Schema().IsKeyed
@@ -92,7 +94,7 @@ func (f *follower) reportSplits(ctx context.Context, t *ops.DescribeTableRespons
 	}
 }
 
-// describeSplits formats the messages about split fields for a table's Split field. It limits the number and the length of the lines.
+// describeSplits formats the messages about split fields for a table's Split field. The number and the length of the lines are limited.
 func describeSplits(all []string) string {
 	const maxLineBytes = 300
 	var lines []string
@@ -105,7 +107,8 @@ func describeSplits(all []string) string {
 	return strings.Join(lines, "\n")
 }
 
-// reportRepair removes a file from the table's Damage field, after a commit has replaced that file.
+// reportRepair removes a file from the table's Damage field, after a commit has replaced that file. base.Repaired is a lost metadata file
+// or manifest list that was rebuilt in memory when base was loaded.
 func (f *follower) reportRepair(ctx context.Context, t *ops.DescribeTableResponse, base *iceberg.Table) {
 	if base.Repaired == nil {
 		return

@@ -10,8 +10,8 @@ import (
 	"github.com/cpnode/cpnode/tables/internal/iceberg"
 )
 
-// A table that has lost the files of a commit is rewound to the newest intact version, and the records since that version are converted
-// again. The leader allows a rewind only while the topic still has all those records, so a rewind loses no rows.
+// A table that has lost the files of a commit is rewound to the newest intact version, and the records since the intact version are
+// converted again. The leader allows a rewind only while the topic still has all these records, so a rewind loses no rows.
 
 // maxRewindChecks limits the versions that one rewind attempt checks for missing files.
 const maxRewindChecks = 16
@@ -31,8 +31,8 @@ func (f *follower) hasLostLastCommit(ctx context.Context) bool {
 	return wasIntact && isDamage(f.folder.CheckExists(ctx, f.table.Path))
 }
 
-// runRewind runs the rewinding task. An attempt reads all manifests, so after a failure that a retry is unlikely to fix, the task pauses
-// for as long as the Sweeper waits between its checks for lost files.
+// runRewind attempts a rewind. An attempt reads all manifests, so after a failure that a retry is unlikely to fix, the task pauses for as
+// long as the Sweeper waits between checks for lost files.
 func (f *follower) runRewind(ctx context.Context, v *view) {
 	err := f.rewind(ctx)
 	f.upkeep.rewindFailure = err
@@ -60,7 +60,8 @@ func (f *follower) addRemedy(t *ops.DescribeTableResponse, failure error) error 
 	return fmt.Errorf("restore the lost files from a copy of the bucket: %w: %w", f.upkeep.rewindFailure, failure)
 }
 
-// rewind finds the newest intact version from before the lost commit, and commits that version's content and offsets as a new version.
+// rewind finds the newest intact version from before the lost commit, and commits the intact version's content and offsets as a new
+// version.
 func (f *follower) rewind(ctx context.Context) error {
 	t, err := f.current(ctx)
 	if err != nil && !isDamage(err) {
@@ -99,8 +100,9 @@ func (f *follower) rewind(ctx context.Context) error {
 	return nil
 }
 
-// versionsBeforeLoss returns the versions that are older than all missing or corrupt files. isReadable indicates whether the current
-// version could be loaded. It returns errNoCommitLost if only individual files are lost, and no whole commit.
+// versionsBeforeLoss returns the table versions that are older than all missing or corrupt files, as candidates for a rewind. isReadable
+// indicates whether the current version could be loaded. The error is errNoCommitLost if only individual files are lost, and no whole
+// commit.
 func (f *follower) versionsBeforeLoss(ctx context.Context, t *ops.DescribeTableResponse, isReadable bool) (iceberg.Versions, error) {
 	versions, err := f.folder.VersionsUpTo(ctx, t.Metadata)
 	if err != nil || !isReadable {
@@ -110,18 +112,18 @@ func (f *follower) versionsBeforeLoss(ctx context.Context, t *ops.DescribeTableR
 	if err != nil {
 		return nil, err
 	}
-	// Repaired is a lost metadata file or manifest list that was rebuilt in memory. check lists that file first.
+	// Repaired is a lost metadata file or manifest list that was rebuilt in memory. check lists the repaired file first.
 	if f.table.Repaired != nil && len(damaged) > 0 {
 		damaged = damaged[1:] // the next commit replaces the repaired file
 	}
-	// A whole commit is lost only if the metadata file of the commit that wrote a damaged file is missing too.
+	// A whole commit is lost only if the metadata file of the commit that wrote a missing or corrupt file is missing too.
 	if !slices.ContainsFunc(damaged, func(d *iceberg.Damage) bool { return !versions.HasCommitOf(d.Path) }) {
 		return nil, errNoCommitLost
 	}
 	return beforeAll(versions, damaged), nil
 }
 
-// beforeAll returns the versions that are older than all damaged files, and therefore cannot refer to them.
+// beforeAll returns the versions that are older than all missing or corrupt files, and therefore cannot refer to any such file.
 func beforeAll(versions iceberg.Versions, damaged []*iceberg.Damage) iceberg.Versions {
 	for _, d := range damaged {
 		versions = versions.Before(d.Path)
@@ -133,8 +135,9 @@ func (f *follower) checkVersion(ctx context.Context, t *ops.DescribeTableRespons
 	return check(ctx, f.folder, &ops.TableInfo{Location: f.folder.URL, Metadata: path, Damage: t.Damage})
 }
 
-// newestIntact returns the newest of the versions that has no missing or corrupt file. It returns errErased if that version predates an
-// erasure.
+// newestIntact returns the newest of the versions that has no missing or corrupt file. The error is errErased if the version predates an
+// erasure, because a rewind would bring erased rows back. versions holds metadata paths, the newest first. A version whose offsets are
+// ahead of the table's offsets was never committed, and is skipped.
 func (f *follower) newestIntact(ctx context.Context, t *ops.DescribeTableResponse, versions iceberg.Versions) (*iceberg.Table, error) {
 	for checks := 0; checks < maxRewindChecks && len(versions) > 0; checks++ {
 		path := versions[0]
@@ -157,8 +160,8 @@ func (f *follower) newestIntact(ctx context.Context, t *ops.DescribeTableRespons
 	return nil, errNoIntactVersion
 }
 
-// isBehind reports whether an earlier version's offsets are at or below the table's offsets. That can be false for a version that was never
-// committed.
+// isBehind reports whether an earlier version's offsets are at or below the table's offsets. The result can be false for a version that was
+// never committed.
 func isBehind(earlier *iceberg.Progress, t *ops.DescribeTableResponse) bool {
 	if earlier == nil || len(earlier.Offsets) > len(t.Partitions) {
 		return false
@@ -182,8 +185,8 @@ func rewindRequest(t *ops.DescribeTableResponse, earlier *iceberg.Progress) *ops
 	return request
 }
 
-// explainRewind determines why a rewind's commit was rejected. It returns errRecordsGone if the table is unchanged, and the original error
-// if, for example, another broker committed first.
+// explainRewind determines why a rewind's commit was rejected. If the table is unchanged, the topic no longer has the records to convert
+// again, and the result is errRecordsGone. Otherwise, as when another broker committed first, the result is the original error.
 func (f *follower) explainRewind(ctx context.Context, t *ops.DescribeTableResponse, failure error) error {
 	if !errors.Is(failure, errTableChanged) {
 		return failure

@@ -9,12 +9,14 @@ import (
 	"github.com/cpnode/cpnode/tables/internal/maintain"
 )
 
-// rewrite runs one pass of a requested rewrite. The first pass adds the joined columns, and starts to recount the missed rows.
+// rewrite runs one pass of a requested rewrite. The first pass adds the joined columns, and starts to recount the missed rows. The progress
+// is kept in the table's metadata (Tasks). Rewriting is the number of the last request that this rewrite serves, and becomes Rewritten at
+// the end.
 func (f *follower) rewrite(ctx context.Context, t *ops.DescribeTableResponse) (err error) {
 	job := f.conversion(t)
 	tasks := f.table.Tasks
 	ledger := f.table.Missed
-	// No rewrite is running, so begin one. It must process all existing files, which have sequence numbers below RedoBelow.
+	// No rewrite is running, so begin a rewrite, which must process all existing files. These files have sequence numbers below RedoBelow.
 	if tasks.RedoBelow == 0 {
 		ledger.BeginRecount()
 		tasks.RedoBelow = f.table.Current().SequenceNumber + 1

@@ -13,7 +13,7 @@ const (
 	noTask task = iota
 	// loading reads the table's metadata.
 	loading
-	// rewinding returns a table that has lost a commit to an earlier version.
+	// rewinding resets a table to an earlier version after a commit was lost.
 	rewinding
 	// sharing requests a shared read, which fetches the records for a round together with the records of other tables.
 	sharing
@@ -26,28 +26,28 @@ const (
 	// auditing counts the gaps that no round has seen, and the missed rows from before feature level 12.
 	auditing
 
-	// joiningNumbers is a part of converting, and droppingDays a part of maintaining. They are listed because they have their own pauses.
+	// joiningNumbers is a part of converting, and droppingDays a part of maintaining. Both are listed because each has a separate pause.
 	joiningNumbers
 	droppingDays
 
 	taskCount
 )
 
-// schedule holds the state from which a follower chooses its next task.
+// schedule holds the state from which a follower chooses the next task.
 type schedule struct {
 	last task
 	// notBefore holds the end of each task's pause, which usually follows a failure. The zero time means that there is no pause.
 	notBefore [taskCount]time.Time
 
-	// pendingSince is when this broker first saw the backlog, or zero without a backlog. It makes a round due even if this broker's clock
-	// is behind the leader's clock.
+	// pendingSince is when this broker first saw the backlog, or zero without a backlog. This time makes a round due even if this broker's
+	// clock is behind the leader's clock.
 	pendingSince time.Time
 	lastRound    time.Time     // when the last round began
 	roundTime    time.Duration // the duration of the slowest recent round, including its reads and its wait for memory
 	wasRewound   bool          // the table was rewound after the last round
 }
 
-// observe records when this broker first saw that the table needs a round, and clears that time once the table needs none.
+// observe records when this broker first saw that the table needs a round, and clears the time once the table needs none.
 func (s *schedule) observe(v *view, now time.Time) {
 	switch {
 	case !v.isWaiting():
@@ -67,7 +67,9 @@ func (f *follower) resume(tasks ...task) {
 	}
 }
 
-// nextTask chooses the task that the follower runs next. It has no side effects, and no other function makes this choice.
+// nextTask chooses the task that the follower runs next, without side effects. A rewind or a load comes first. The other tasks are a round
+// (converting, or first a shared read), a pass of a requested rewrite or erasure (serving), maintenance, and an audit of the ledger. mayRun
+// is false while a task is paused.
 func (f *follower) nextTask(v *view) task {
 	isDamaged := v.Damage != "" || isDamage(f.loadFailure)
 	// An unloaded follower first tries to load the table, because the files may have been restored.
@@ -97,8 +99,8 @@ func (f *follower) nextTask(v *view) task {
 	return round
 }
 
-// nextOfRound returns the task that brings new records into the table, which is sharing or converting, or noTask if the records can wait. A
-// table that is due requests a shared read if other tables can take part, and then waits for its share.
+// nextOfRound returns the task that brings new records into the table, which is sharing (a shared read) or converting (a round), or noTask
+// if the records can wait. A table that is due requests a shared read if other tables can take part, and then waits for the share.
 func (f *follower) nextOfRound(v *view) task {
 	switch {
 	case !v.isWaiting() || !f.mayRun(converting):
@@ -113,7 +115,7 @@ func (f *follower) nextOfRound(v *view) task {
 	return converting
 }
 
-// isUrgent reports whether a round is due regardless of the age of its records.
+// isUrgent reports whether a round is due regardless of the age of the pending records.
 func (f *follower) isUrgent(v *view) bool {
 	isNew := v.Version == 0
 	fillsFiles := v.backlog.Bytes >= 4*f.fileBytes
@@ -130,8 +132,8 @@ func (f *follower) dueIn(v *view) time.Duration {
 	return v.maxLag - reserve - age
 }
 
-// mayShare reports whether the table may take part in a shared read, which can make its next round early. A table whose last round was
-// recent does not take part, so that frequent rounds or failures of another table cannot multiply this table's commits.
+// mayShare reports whether the table may take part in a shared read, which can make the table's next round early. A table whose last round
+// was recent does not take part, so that frequent rounds or failures of another table cannot multiply this table's commits.
 func (f *follower) mayShare(v *view) bool {
 	isHealthy := f.state == loaded && f.failed == 0 && f.mayRun(converting)
 	hasNoRecentRound := f.now().Sub(f.schedule.lastRound) >= v.maxLag/3
@@ -140,7 +142,8 @@ func (f *follower) mayShare(v *view) bool {
 	return isHealthy && hasNoRecentRound && isSmall && canWait
 }
 
-// offerOf returns the backlog size and the due time that the table announces for shared reads, or the zero offer if it cannot take part.
+// offerOf returns the backlog size and the due time that the table announces for shared reads, or the zero offer if the table cannot take
+// part.
 func (f *follower) offerOf(v *view) offer {
 	if !f.mayShare(v) {
 		return offer{}
@@ -148,7 +151,7 @@ func (f *follower) offerOf(v *view) offer {
 	return offer{bytes: v.backlog.Bytes, dueAt: f.now().Add(f.dueIn(v))}
 }
 
-// idleTime returns the time until a task may be due.
+// idleTime returns the time until a task may be due. notBefore holds the end of each task's pause.
 func (f *follower) idleTime(v *view) time.Duration {
 	wait := min(v.maxLag/10, maxPoll)
 	if dueIn := f.dueIn(v); dueIn > 0 {

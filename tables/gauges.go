@@ -18,7 +18,7 @@ import (
 
 const gaugeInterval = 15 * time.Second
 
-// Gauges holds the leader's metrics for all tables. The values come from the state, so they include tables that no broker converts.
+// Gauges holds the leader's metrics for all tables. The values come from the state, and so include tables that no broker converts.
 type Gauges struct {
 	plane         Plane
 	defaultMaxLag time.Duration
@@ -104,6 +104,7 @@ func (g *Gauges) measure(ctx context.Context) (sums tableSums, _ error) {
 	return sums, nil
 }
 
+// set publishes the sums as the gauges' values.
 func (g *Gauges) set(sums tableSums) {
 	g.count.Set(float64(sums.count))
 	g.bytes.Set(float64(sums.bytes))
@@ -114,7 +115,7 @@ func (g *Gauges) set(sums tableSums) {
 	g.setMissed(sums.missing)
 }
 
-// setMissed updates the series of the tables with the most missed rows. It sets the new series before it deletes the outdated series, so
+// setMissed updates the series of the tables with the most missed rows. The new series are set before the outdated series are deleted, so
 // that no scrape finds a table without a series.
 func (g *Gauges) setMissed(tables []*ops.TableInfo) {
 	const maxSeries = 100

@@ -10,8 +10,8 @@ import (
 	"github.com/cpnode/cpnode/tables/internal/convert"
 )
 
-// PreviewRewrite lists the columns that a rewrite would drop or round, based on a few seconds of reading. after is empty, or the Next of an
-// earlier result.
+// PreviewRewrite lists the columns that a rewrite would drop as empty, or whose values a rewrite would round. The search for empty columns
+// stops after a few seconds, and Next is then the cursor at which to continue. after is empty, or the Next of an earlier result.
 func (s Store) PreviewRewrite(ctx context.Context, t *ops.TableInfo, after string) (*api.PreviewTableRewriteResponse, error) {
 	at, err := parseCountCursor(after, t.Metadata)
 	if err != nil {

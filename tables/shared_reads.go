@@ -17,8 +17,8 @@ import (
 )
 
 // The newest records of a low-volume topic are stored in objects that also hold the records of all other topics. When one table is due, the
-// broker therefore reads the records of all its small tables that would be due within that table's maximum lag, and their rounds follow.
-// From then on these tables are due together, and each object is downloaded once for all of them.
+// broker therefore reads the records of all small tables that would be due within that table's maximum lag, and their rounds follow. From
+// then on these tables are due together, and each object is downloaded once for all the tables.
 
 // maxGathering is the longest time that a shared read waits for other tables that are due at the same moment.
 const maxGathering = time.Second
@@ -29,7 +29,7 @@ type offer struct {
 	dueAt time.Time
 }
 
-// reading is one table's entry in sharedReads. sharedReads.mu guards its fields, except wake.
+// reading is one table's entry in sharedReads. sharedReads.mu guards the fields, except wake.
 type reading struct {
 	id    store.TableID
 	offer offer
@@ -41,7 +41,7 @@ type reading struct {
 
 func newReading(id store.TableID) *reading { return &reading{id: id, wake: make(chan struct{}, 1)} }
 
-// share holds the records that a shared read has delivered to one table. Its methods accept a nil receiver.
+// share holds the records that a shared read has delivered to one table. The methods accept a nil receiver.
 type share struct {
 	read  *convert.Share // nil if the table could not be described
 	began time.Time
@@ -71,7 +71,7 @@ func (s *share) release() {
 // sharedReads reads the records of a broker's small tables together.
 type sharedReads struct {
 	*Converter
-	// memory is separate from the memory budget of rounds, because a round releases its share only after it has reserved its own memory.
+	// memory is separate from the memory budget of rounds, because a round releases a share only after reserving the round's own memory.
 	memory   *semaphore.Weighted
 	maxBytes int64
 	// start runs a function in the background, with a context that ends when the converter stops.
@@ -121,7 +121,7 @@ func (s *sharedReads) isReading(r *reading) bool {
 	return r.isTaken
 }
 
-// hasOthers reports whether another table could be read together with the table of r. A table announces that with a non-zero offer.
+// hasOthers reports whether another table could be read together with the table of r. Such a table has announced a non-zero offer.
 func (s *sharedReads) hasOthers(r *reading) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -134,7 +134,7 @@ func (s *sharedReads) hasOthers(r *reading) bool {
 }
 
 // take returns the share that was delivered to a table, or nil. Taking a share ends the table's part in that shared read. The caller must
-// release the share.
+// release the share. r is the table's entry in the shared reads.
 func (s *sharedReads) take(r *reading) *share {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -147,8 +147,9 @@ func (s *sharedReads) take(r *reading) *share {
 	return delivered
 }
 
-// request schedules a shared read for a table that is due. The table must have announced its backlog with offer. The first request starts
-// the read after a short wait, and the requests that arrive during the wait join that read.
+// request schedules a shared read for a table that is due. The table must have announced the backlog with offer. The first request starts
+// the read after a short wait, and the requests that arrive during the wait join the read. isTaken marks a table that is already part of a
+// read, and horizon is the longest maximum lag among the requesters.
 func (s *sharedReads) request(r *reading, maxLag time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -176,8 +177,8 @@ type member struct {
 	offered offer
 }
 
-// gather selects the tables for the next shared read: those that requested the read, and those that will be due within the requesters'
-// longest maximum lag. It sorts the tables by due time, and splits them into groups that fit in memory.
+// gather selects the tables for the next shared read: the tables that requested the read, and the tables that have offered to take part and
+// will be due within the requesters' longest maximum lag. The tables are sorted by due time, and split into groups that fit in memory.
 func (s *sharedReads) gather() (groups [][]member) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -210,7 +211,8 @@ func (s *sharedReads) gather() (groups [][]member) {
 	return groups
 }
 
-// read reserves memory for a group of tables, fetches their records together, and delivers a share to each table.
+// read reserves memory for a group of tables, fetches their records together, and delivers a share to each table. m.offered.bytes is a
+// table's estimated backlog, to which reserved adds a margin.
 func (s *sharedReads) read(ctx context.Context, group []member, began time.Time) {
 	var total int64
 	for _, m := range group {
@@ -233,7 +235,8 @@ func (s *sharedReads) read(ctx context.Context, group []member, began time.Time)
 	convert.ReadTogether(ctx, s.Dial, shares, func(i int) { s.deliver(described[i], shares[i], began) })
 }
 
-// deliver hands a share to its table's follower, and wakes the follower. If the follower has stopped, deliver releases the share.
+// deliver hands a share to the table's follower, and wakes the follower. If the follower has stopped, deliver releases the share. Releasing
+// a share frees the memory that was reserved for the table's records.
 func (s *sharedReads) deliver(m member, read *convert.Share, began time.Time) {
 	delivered := &share{read: read, began: began, free: func() { s.memory.Release(reserved(m.offered.bytes)) }}
 	s.mu.Lock()

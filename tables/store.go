@@ -28,7 +28,7 @@ func (s Store) Check(ctx context.Context, t *ops.TableInfo) (damage []string, _ 
 	return damage, err
 }
 
-// CheckMetadata is a fast variant of Check that skips the data files. It describes the first missing or corrupt file, if any.
+// CheckMetadata is a fast variant of Check that skips the data files. The result describes the first missing or corrupt file, if any.
 func (s Store) CheckMetadata(ctx context.Context, t *ops.TableInfo) (damage string, _ error) {
 	err := s.folderOf(t).CheckMetadata(ctx, t.Metadata)
 	if isDamage(err) {

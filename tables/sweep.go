@@ -12,8 +12,8 @@ import (
 	"github.com/cpnode/cpnode/tables/internal/iceberg"
 )
 
-// sweep deletes the files that were written for a version up to a table's mark, and that the marked version does not reference. No later
-// version can reference such a file, because a commit adds only files that were written for that commit. This one rule removes both the
+// sweep deletes the files that were written for a version up to a table's mark, unless the marked version references the files. No later
+// version can reference such a file, because a commit adds only files that were written for the commit. This one rule removes both the
 // files that maintenance has replaced, and the files of a broker that died or lost a race.
 type sweep struct {
 	folder    *iceberg.Folder
@@ -26,11 +26,12 @@ type sweep struct {
 	keptForeignFile bool // an unneeded file was kept because another cluster wrote it
 }
 
-// run collects the files that the marked version references, then lists the table's directory, and deletes the garbage in batches.
+// run collects the files that the marked version references, then lists the table's directory, and deletes the unreferenced files (see
+// isGarbage) in batches.
 func (s *sweep) run(ctx context.Context) error {
 	const batch = 1000
 	s.needed = map[uint64]bool{}
-	// A table that is being purged has left the trash, and needs none of its files.
+	// A table that is being purged has left the trash, and needs no files.
 	if !s.table.Purging() {
 		if damage, err := eachFile(ctx, s.folder, s.table.Mark.Metadata, s.need); damage != nil || err != nil {
 			return cmp.Or(err, damage)
@@ -61,8 +62,8 @@ func (s *sweep) run(ctx context.Context) error {
 }
 
 // isGarbage reports whether a file is unneeded and may be deleted by this cluster. A file is unneeded if cpnode wrote it for a version up
-// to the mark, and the marked version does not reference it. isGarbage sets s.keptForeignFile if the file is unneeded but belongs to
-// another cluster.
+// to the mark, and the marked version does not reference the file. isGarbage sets s.keptForeignFile if the file is unneeded but belongs to
+// another cluster. s.inherits allows deleting the files of an earlier cluster from which this cluster was restored.
 func (s *sweep) isGarbage(path string) bool {
 	origin, isOwn := iceberg.OriginOf(path)
 	isPast := origin.Version <= s.table.Mark.Version || s.isAfterRestorePoint(origin)
@@ -75,12 +76,13 @@ func (s *sweep) isGarbage(path string) bool {
 }
 
 // isAfterRestorePoint reports whether an earlier cluster wrote a file after the point to which this cluster was restored. Such a file needs
-// its own rule, because an idle table might never reach the file's version.
+// a separate rule, because an idle table might never reach the file's version.
 func (s *sweep) isAfterRestorePoint(file iceberg.Origin) bool {
 	marked, _ := iceberg.OriginOf(s.table.Mark.Metadata)
 	return marked.ClusterID == s.clusterID && file.ClusterID != s.clusterID && file.Time.Before(marked.Time)
 }
 
+// delete deletes files from the table's directory, and counts them.
 func (s *sweep) delete(ctx context.Context, paths []string) error {
 	if len(paths) == 0 {
 		return nil

@@ -36,7 +36,7 @@ type SweeperConfig struct {
 	Deps              worker.Deps
 }
 
-// SweepTotals counts the tables that one cycle has checked, the missing or corrupt files that it found, and the files that it deleted.
+// SweepTotals counts the tables that one cycle has checked, the missing or corrupt files found, and the files deleted.
 type SweepTotals struct{ Checked, Damaged, Deleted int64 }
 
 // Sweeper is the leader's worker that deletes table files that are no longer needed, and detects missing or corrupt files.
@@ -69,8 +69,8 @@ func (s *Sweeper) RunOnce(ctx context.Context) (SweepTotals, error) {
 	return totals, err
 }
 
-// runOnce runs one cycle. It sweeps each table whose mark is old enough, and checks each table whose check is due, or every table if
-// checkAll is set. It returns the first error.
+// runOnce runs one cycle of the Sweeper, and returns the first error. The cycle deletes the unreferenced files of each table whose mark is
+// old enough. Each table whose check is due, or every table if checkAll is set, is also checked for missing or corrupt files.
 func (s *Sweeper) runOnce(ctx context.Context, checkAll bool) (totals SweepTotals, err error) {
 	err = s.worker.Once(ctx, func(ctx context.Context) error {
 		listed, err := list(ctx, s.Plane)
@@ -143,8 +143,8 @@ func (s *Sweeper) findDamage(ctx context.Context, t *ops.TableInfo) ([]*iceberg.
 	return check(ctx, folder, &current.TableInfo)
 }
 
-// advance deletes the unneeded files up to a table's mark once the mark is old enough, and then moves the mark. It also releases a dropped
-// table from the trash when the table's time there has ended.
+// advance deletes the unneeded files up to a table's mark once the mark is old enough, and then moves the mark. A dropped table is released
+// from the trash once PurgeAt has passed.
 func (s *Sweeper) advance(ctx context.Context, info *ops.TableInfo, totals *SweepTotals) error {
 	var t store.Table
 	var lineage store.Lineage
@@ -160,7 +160,7 @@ func (s *Sweeper) advance(ctx context.Context, info *ops.TableInfo, totals *Swee
 	}
 	now := s.worker.Clock.Now()
 	update := &ops.AdvanceTableMark{TableID: info.TableID, Version: t.Mark.Version}
-	// The table is in the trash. Release it for deletion once PurgeAt has passed and the leader trusts its clock to show that.
+	// The table is in the trash. Release the table for deletion once PurgeAt has passed and the leader can trust the clock.
 	if t.PurgeAt != 0 && !t.Purging() {
 		update.Release = t.PurgeAt <= now.UnixMilli() && s.worker.KnowsAge(now.Sub(time.UnixMilli(t.PurgeAt))+time.Minute)
 		if !update.Release {
@@ -183,19 +183,20 @@ func (s *Sweeper) advance(ctx context.Context, info *ops.TableInfo, totals *Swee
 	sweep := sweep{folder: s.Store.folderOf(info), table: &t, clusterID: s.ClusterID(), inherits: horizon.Inherits}
 	err = sweep.run(ctx)
 	totals.Deleted += sweep.deleted
-	// If the marked version is unreadable, the files that it needs are unknown, so the mark moves without a deletion. A later mark covers
-	// the same files.
+	// If the marked version is unreadable, the files that the version needs are unknown, so the mark moves without a deletion. A later mark
+	// covers the same files.
 	if err != nil && (!isDamage(err) || t.Location != sweep.folder.URL) {
 		return explainLoad(sweep.folder, info, err)
 	}
-	// Some files were kept. If an erasure awaits their deletion, they may still hold erased rows.
+	// Some files were kept. If an erasure awaits their deletion (Purged is below the mark's count of erasures), the files may still hold
+	// erased rows.
 	if err != nil || sweep.keptForeignFile {
 		update.Incomplete = t.Purged < t.Mark.Erased
 	}
 	return s.Propose(ctx, update)
 }
 
-// awaitsGlue reports whether a sweep must wait for AWS Glue. That is the case if Glue's metadata pointer may need files below the mark, and
+// awaitsGlue reports whether a sweep must wait for AWS Glue. A sweep waits if Glue's metadata pointer may need files below the mark, and
 // the leader has not yet tried to move the pointer, as after a long cluster downtime. The leader either moves the pointer or records a
 // problem, so a Glue outage does not delay deletion.
 func awaitsGlue(t *store.Table) bool {

@@ -1,18 +1,21 @@
 // Package tables maintains Kafka topics as Iceberg tables. Each broker runs a [Converter], the leader runs a [Sweeper], and each node
 // serves the [Catalog]. DESIGN.md has the details. The package uses these terms:
 //
-//   - The state is the control plane's Raft-replicated metadata. For each table it holds the version, which counts the table's commits.
-//   - A follower is one broker's worker for one table. In each step it runs at most one task, such as a round or a pass.
+//   - The state is the control plane's Raft-replicated metadata. A table's version in the state counts the table's commits.
+//   - A follower is one broker's worker for one table. Each step runs at most one task, such as a round or a pass.
 //   - A round converts a table's new records to data files, and commits the files.
-//   - A shared read fetches the new records of several small tables together. A share is one table's part of those records.
+//   - A shared read fetches the new records of several small tables together. A share is one table's part of the fetched records.
 //   - An upsert table, also called keyed, keeps only the latest row for each key. The struct column _kafka holds a record's metadata.
 //   - A pass is one bounded step of maintenance, of a rewrite or of an erasure, with at most one commit.
-//   - A field is split if its values are stored in several columns. A rewrite joins those columns.
-//   - An erasure removes the rows with given keys or values, including those rows in earlier snapshots.
+//   - A field is split if its values are stored in several columns. A rewrite joins the columns.
+//   - An erasure removes the rows with given keys or values, also from earlier snapshots.
 //   - A missed row is a row that is missing or incomplete. The ledger counts the missed rows.
-//   - A rewind returns a table that has lost a commit to an earlier version.
+//   - A rewind resets a table to an earlier version after the files of a commit were lost.
 //   - The mark is the table version up to which the Sweeper will next delete unreferenced files.
 //   - Damage, as in iceberg.Damage and a table's Damage field, means missing or corrupt files.
+//   - A table's backlog is the topic's records that are not yet in the table. The maximum lag (table.max.lag.ms) bounds their wait.
+//   - A table's folder is the table's directory in the object store. A follower's f.table is the loaded Iceberg metadata.
+//   - hasLevel10, hasLevel11 and hasLevel12 test the cluster's feature level, which rises once all members support newer formats.
 package tables
 
 import (
@@ -27,14 +30,14 @@ import (
 const (
 	// Namespace is the Iceberg namespace of all tables.
 	Namespace = "kafka"
-	// DefaultPrefix is the prefix of the tables within the cluster's prefix. It is inside the archive's prefix, where no release treats an
-	// object as orphaned.
+	// DefaultPrefix is the prefix of the tables within the cluster's prefix. DefaultPrefix is inside the archive's prefix, where no release
+	// treats an object as orphaned.
 	DefaultPrefix = ops.ArchivePrefix + "tables"
 	// SnapshotRetention is how long a snapshot can be queried, and how long a query may take.
 	SnapshotRetention = 24 * time.Hour
 )
 
-// Plane is the part of the control plane that tables need. *api.Embedded and *api.Remote implement it.
+// Plane is the part of the control plane that tables need. *api.Embedded and *api.Remote implement Plane.
 type Plane interface {
 	FeatureLevel() uint64
 	FindBatches(context.Context, *ops.FindBatchesRequest, ...api.Option) (*ops.FindBatchesResponse, error)
@@ -47,7 +50,7 @@ type Plane interface {
 	ReportTable(context.Context, *ops.ReportTableRequest, ...api.Option) (*ops.ReportTableResponse, error)
 }
 
-// list returns all tables, using a stale read. Below the feature level at which all nodes support the request, it returns no tables.
+// list returns all tables, using a stale read. Below the feature level at which all nodes support the request, the list is empty.
 func list(ctx context.Context, plane Plane) (*ops.ListTablesResponse, error) {
 	if plane.FeatureLevel() < ops.TablesLevel {
 		return &ops.ListTablesResponse{}, nil
@@ -75,11 +78,11 @@ func maxLagOf(t *ops.TableInfo, ownDefault time.Duration) time.Duration {
 // Backlog describes the records of a topic that are not yet in its table.
 type Backlog struct {
 	Records, Bytes int64
-	// Since is the append time of the oldest of those records, or zero if there are none.
+	// Since is the append time of the oldest pending record, or zero if there are none.
 	Since time.Time
 }
 
-// BacklogOf returns the backlog of a table, summed over its partitions.
+// BacklogOf returns the backlog of a table, summed over the partitions.
 func BacklogOf(t *ops.DescribeTableResponse) (b Backlog) {
 	for _, p := range t.Partitions {
 		b.Records += p.EndOffset - p.Offset

@@ -12,8 +12,8 @@ import (
 // Cast converts a non-null value. If the result is inexact or null, the Cast sets the arena's Loss.
 type Cast = func(*datum.Arena, *datum.Value) datum.Value
 
-// CastFrom returns the Cast that converts values of type t for a primitive or declared column, or nil if the values need no conversion.
-// field is the path of the column's field, which a declared column uses to report a loss.
+// CastFrom returns the Cast for values of type t in a primitive or declared column, or nil if the values need no conversion. field is the
+// path of the column's field, which a declared column uses to report a loss. An incompatible value becomes null.
 func (c *Column) CastFrom(field string, t *datum.Type) Cast {
 	if c.IsDeclared() {
 		return declared.Cast(field, t, c.Type())
@@ -37,6 +37,7 @@ func (c *Column) CastFrom(field string, t *datum.Type) Cast {
 		return c.toDouble(t)
 	case c.Kind == datum.Decimal && isExactNumber:
 		return c.toDecimal(t)
+	// The JSON is the original text of a rounded number, restored by a rewrite for a double or decimal column.
 	case t.Kind == datum.JSON && c.mayRound():
 		return c.fromOriginal
 	case t.Kind == datum.Date && isTimestamp:
@@ -51,7 +52,7 @@ func FitsDouble(n int64) bool {
 	return n >= -maxExact && n <= maxExact
 }
 
-// toDouble returns the Cast from an integer or decimal type t to a double. The Cast reports a loss if it drops digits.
+// toDouble returns the Cast from an integer or decimal type t to a double. The Cast reports a loss if digits are dropped.
 func (c *Column) toDouble(t *datum.Type) Cast {
 	return func(a *datum.Arena, v *datum.Value) datum.Value {
 		if t.Kind != datum.Decimal && FitsDouble(v.Int) {

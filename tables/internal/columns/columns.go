@@ -4,14 +4,22 @@
 // The package uses these terms:
 //
 //   - A field is part of a record, and a column is part of a table.
-//   - A column's Source is the name of its field, and a leaf is a primitive column. A group is all columns of one field.
+//   - A column's Source is the name of its field, and a leaf is a primitive column. A group is all columns of one field. A root is the
+//     struct of a table's top-level columns.
 //   - A field is split if it has several columns, because its values have incompatible types.
-//   - A rewrite replaces all data files of a table. It joins the columns of each split field into one new column, the joiner.
+//   - A rewrite replaces all data files of a table. The rewrite joins the columns of each split field into one new column, the joiner. The
+//     old columns and the joiner coexist until the rewrite ends.
 //   - A plain column stores whole record values that have no schema.
-//   - A retired column is a plain column that a rewrite removes, after decoding its values into other columns.
-//   - A declared column has a type that the user set in the topic's config, rather than an inferred type.
-//   - Spellings are names that have the same declared.SpellingKey, such as amount and Amount.
+//   - A retired column is a plain column that a rewrite removes, after decoding the column's values into other columns.
+//   - A declared column has a user-set type from the topic's config (a declaration), rather than an inferred type.
+//   - Spellings are names that differ only in case or separators, such as amount and Amount. They share one declared.SpellingKey.
+//     AnySpelling marks a column that accepts all spellings: a declared column, or a struct around a declared column.
 //   - A table's own columns are all columns other than the built-in _timestamp and _kafka.
+//   - A column recognizes a renamed field by the field's other names (Also) or Protobuf field numbers (Numbers).
+//   - A datum.Field has a ColumnID only if read from a data file. A Rest field collects, as JSON, the values without a column, which are
+//     stored in _kafka.other_fields.
+//   - A decimal is oversized if the record's schema declares more than Iceberg's 38 digits, and the scale leaves fewer than 20 digits
+//     before the point. A rewrite caps the scale.
 //   - A legacy table keeps the rules of release 0.5.0.
 package columns
 
@@ -40,15 +48,15 @@ type Schema struct {
 	ID           int
 	LastColumnID int
 	Root         *Column
-	// Generation is 0 for a legacy table. For any other table, it increases whenever a rewrite begins or ends.
+	// Generation is 0 for a legacy table. For any other table, Generation increases whenever a rewrite begins or ends.
 	Generation int
 	// IsKeyed marks an upsert table.
 	IsKeyed bool
-	// IsRevised marks a table that was created or rewritten at feature level 11 or later. Such a table automatically joins a field's
-	// integer column with its double column. It also keeps 20 digits before the point of a decimal whose precision exceeds Iceberg's limit.
+	// IsRevised marks a table created or rewritten at feature level 11 or later. Such a table automatically joins a field's integer column
+	// with its double column. The table also keeps 20 digits before the point of a decimal whose precision exceeds Iceberg's limit.
 	IsRevised bool
-	// KeyTopic is the topic's name at the time the table was created. It is set only for a table created at feature level 12 or later. Such
-	// a table does not decode a key with a schema that is registered only for other topics.
+	// KeyTopic is the topic's name at the time the table was created. KeyTopic is set only for a table created at feature level 12 or
+	// later. Such a table does not decode a key with a schema that is registered only for other topics.
 	KeyTopic string
 }
 
@@ -127,7 +135,7 @@ func (c *Column) each(fn func(*Column)) {
 	}
 }
 
-// ownChildren returns the column's children. For the root, it omits the built-in columns.
+// ownChildren returns the column's children. The root's built-in columns are omitted.
 func (c *Column) ownChildren() []*Column {
 	if c.isRoot() {
 		return c.Children[min(Builtins, len(c.Children)):]

@@ -8,14 +8,14 @@ import (
 	"github.com/cpnode/cpnode/tables/internal/declared"
 )
 
-// A field without a column gets its declared type when its first value arrives. A field that already has a column gets its declared type at
-// the next rewrite. From then on, the column stores the declaration in its Semantic, and converts every value to the declared type.
+// A field without a column gets the declared type when the first value arrives. A field that already has a column gets the declared type at
+// the next rewrite. From then on, the column keeps the declaration in Column.Semantic, and converts every value to the declared type.
 
 // IsDeclared reports whether the column has a declared type.
 func (c *Column) IsDeclared() bool { return declared.Is(c.Semantic) }
 
-// Declarations builds the tree of the given declarations, and marks the fields without a column as pending. A legacy table cannot store
-// declarations, so it has no pending fields.
+// Declarations builds the tree of the given declarations, and marks the fields without a column as pending: such a field gets the declared
+// type with its first value. A legacy table cannot store declarations, and so has no pending fields.
 func (s *Schema) Declarations(all []columntypes.Declaration) *declared.Field {
 	tree := declared.NewTree(all)
 	found := s.declaredColumns(tree)
@@ -81,7 +81,7 @@ func (s *Schema) EvolveDeclared(row *datum.Type, declarations *declared.Field) *
 	return s.Evolve(&datum.Type{Kind: datum.Struct, Fields: slices.Concat(row.Fields[:Builtins], own.Fields)})
 }
 
-// DeclaredTypes returns the declared types that are in effect, by column id. It omits a column that a rewrite is still filling.
+// DeclaredTypes returns the declared types that are in effect, by column id. The joiners of a running rewrite are omitted.
 func (s *Schema) DeclaredTypes() map[int]string {
 	types := map[int]string{}
 	current := s.Root.clone()
@@ -94,12 +94,13 @@ func (s *Schema) DeclaredTypes() map[int]string {
 	return types
 }
 
-// Convertible returns the ids of the columns for which a rewrite can take the original value from _kafka.other_fields and convert it again.
-// stored is the type of the rows in a data file. These are the declared columns, and the double and decimal columns that the running
-// rewrite replaces with a declared column. A column is omitted if stored also has the column's joiner, because the joiner would not receive
-// the original value.
+// Convertible returns the ids of the columns for which a rewrite can take the original value from _kafka.other_fields and convert the value
+// again. These are the declared columns, and the double and decimal columns that the running rewrite replaces with a declared column.
+// stored is the type of the rows in a data file. A column is omitted if stored also has the column's joiner, because the joiner would not
+// receive the original value.
 func (s *Schema) Convertible(stored *datum.Type) map[int]bool {
 	ids := map[int]bool{}
+	// isRedeclared means that a declared joiner replaces a column that encloses t.
 	var visit func(parent *Column, t *datum.Type, isRedeclared bool)
 	visit = func(parent *Column, t *datum.Type, isRedeclared bool) {
 		positionOf := func(c *Column) int {
@@ -145,7 +146,8 @@ func (s *Schema) Unapplied(all []columntypes.Declaration, inEffect map[int]strin
 }
 
 // joinSpellings returns the fields of a struct, and treats all spellings of a declared field as one field. If a record had values for two
-// spellings, those spellings are different fields, and the declaration applies only to the closest spelling.
+// spellings, those spellings are different fields, and the declaration applies only to the closest spelling. groups holds the columns of
+// each field, and isSeparate reports whether a record had both spellings.
 func joinSpellings(groups [][]*Column, declarations *declared.Field, isSeparate func(name string) bool) (fields []plannedField) {
 	for _, group := range groups {
 		field := declarations.Find(group[0].Source)
@@ -175,7 +177,8 @@ type plannedField struct {
 	declaration *declared.Field // nil if the config does not declare the field
 }
 
-// joinedType returns the type of the field's one column after the rewrite.
+// joinedType returns the type of the field's one column after the rewrite: the declared type, or else the narrowest type that holds the
+// values of all the field's columns.
 func (f *plannedField) joinedType() *datum.Type {
 	if f.declaration != nil && f.declaration.Type != nil {
 		return f.declaration.Type
@@ -228,8 +231,8 @@ func withDeclarations(t *datum.Type, declarations *declared.Field) *datum.Type {
 	return joined
 }
 
-// declareInPlace applies the field's declaration directly to the field's column, if there is only one column and its values need no
-// conversion. It reports whether it applied the declaration.
+// declareInPlace applies the field's declaration directly to the field's column, if the field has only one column and the stored values
+// need no conversion. A false result means that the field needs a joiner.
 func (f *plannedField) declareInPlace() bool {
 	c := f.columns[0]
 	if len(f.columns) > 1 {

@@ -6,11 +6,12 @@ import (
 	"github.com/cpnode/cpnode/internal/datum"
 )
 
-// A rewrite drops an empty inferred column in two cases. It drops an empty column of a split field, so that an erased value does not
-// determine the field's type. It drops the only column of a field only if the caller allows that, because queries of the field then fail.
+// A rewrite drops an empty inferred column in two cases. An empty column of a split field is dropped, so that an erased value does not
+// determine the field's type. The only column of a field is dropped only with the caller's permission, because queries of the field then
+// fail.
 
 // DropCandidates returns the ids of the primitive columns that a rewrite may drop if they are empty. mayDropField reports whether a
-// primitive column may be dropped even if that leaves its field without a column.
+// primitive column may be dropped even if the field is then left without a column. Every leaf of a split field is a candidate.
 func (s *Schema) DropCandidates(mayDropField func(id int) bool) map[int]bool {
 	candidates := map[int]bool{}
 	s.Root.eachField(func(group []*Column) {
@@ -38,7 +39,8 @@ func (c *Column) eachField(visit func(group []*Column)) {
 	}
 }
 
-// Dropped returns the ids of the primitive columns that a rewrite drops. empty holds the DropCandidates that have no values.
+// Dropped returns the ids of the primitive columns that a rewrite drops. empty holds the DropCandidates that have no values. mayDropField
+// reports whether a column may be dropped even if the field is then left without a column.
 func (s *Schema) Dropped(empty map[int]bool, mayDropField func(id int) bool) map[int]bool {
 	dropped := map[int]bool{}
 	isEmpty := func(c *Column) bool {
@@ -60,7 +62,7 @@ func (s *Schema) Dropped(empty map[int]bool, mayDropField func(id int) bool) map
 	return dropped
 }
 
-// drop removes primitive columns. If it removes the first column of a split field, the next column takes over that position and name.
+// drop removes primitive columns. If the first column of a split field is removed, the next column takes over the position and the name.
 func (e *evolution) drop(ids map[int]bool) {
 	stays := func(c *Column) bool { return !ids[c.ID] }
 	e.Root.eachField(func(group []*Column) {

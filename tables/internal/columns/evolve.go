@@ -8,7 +8,8 @@ import (
 	"github.com/cpnode/cpnode/tables/internal/connect"
 )
 
-// Evolve returns a schema that has a column for each field of a RowType, up to MaxColumns. It returns s if no change is needed.
+// Evolve returns a schema that has a column for each field of row, a result of RowType, up to MaxColumns. The result is s if no change is
+// needed.
 func (s *Schema) Evolve(row *datum.Type) *Schema {
 	e := s.evolution()
 	e.merge(e.Root, row)
@@ -50,16 +51,17 @@ func (e *evolution) merge(c *Column, t *datum.Type) {
 		switch at := positions[i]; {
 		case at >= 0:
 			e.extend(c, c.Children[at], f, t)
-		// A Rest field holds the values that get no column. A field whose old column has a joiner is stored in that joiner.
+		// A Rest field holds the values that get no column. A field whose old column has a joiner is stored in the joiner.
 		case !f.Rest && c.joinerOf(f.ColumnID) < 0:
 			e.add(c, f, t, positions)
 		}
 	}
 }
 
-// promote widens a primitive column to hold values of type t, if Iceberg allows that type promotion.
+// promote widens a primitive column to hold values of type t, if Iceberg allows the type promotion.
 func (e *evolution) promote(c *Column, t *datum.Type) {
 	e.markOversized(c, t)
+	// A legacy table does not convert values. Any other table needs a type that holds both the old and the new values.
 	if !e.IsLegacy() {
 		t = join(c.Type(), t)
 	}
@@ -81,8 +83,7 @@ func (e *evolution) markOversized(c *Column, t *datum.Type) {
 	}
 }
 
-// extend merges field f of t into its existing column c, and into the joiner that is about to replace c. It also records the field's names
-// and numbers.
+// extend merges field f of t into the existing column c, and into c's joiner, if any. extend also records the field's names and numbers.
 func (e *evolution) extend(parent, c *Column, f *datum.Field, t *datum.Type) {
 	if f.AnySpelling && !c.AnySpelling {
 		c.AnySpelling = true
@@ -101,7 +102,7 @@ func (e *evolution) mergeWithJoiner(parent, c *Column, t *datum.Type) {
 	}
 }
 
-// add creates a child column of parent for field f of t. It creates no column if f belongs in an existing joiner, if f is declared and
+// add creates a child column of parent for field f of t. add creates no column if f belongs in an existing joiner, if f is declared and
 // already has a column, or if the table has reached MaxColumns. positions holds, for each field of t, the index of the field's column in
 // parent.Children, or -1.
 func (e *evolution) add(parent *Column, f *datum.Field, t *datum.Type, positions []int) {
@@ -110,13 +111,13 @@ func (e *evolution) add(parent *Column, f *datum.Field, t *datum.Type, positions
 		e.mergeWithJoiner(parent, parent.Children[shared], f.Type)
 		return
 	}
-	// A declared field is never split. If a struct with declared fields gets another kind of value, that value stays in other_fields.
+	// A declared field is never split. If a struct with declared fields gets another kind of value, the value stays in other_fields.
 	// AnySpelling marks both declared columns and such structs.
 	isDeclaredColumn := func(c *Column) bool { return c.AnySpelling && c.isNamed(f) }
 	if slices.ContainsFunc(parent.Children, isDeclaredColumn) {
 		return
 	}
-	// If f has doubles and its existing column has integers, the new double column may exceed MaxColumns. A revised table (feature level
+	// If f has doubles and the existing column has integers, the new double column may exceed MaxColumns. A revised table (feature level
 	// 11) joins the two columns automatically, which removes the integer column.
 	isIntegerForm := func(c *Column) bool { return c.isNamed(f) && isFractionalForm(c.Type(), f.Type) }
 	if e.IsRevised && slices.ContainsFunc(parent.Children, isIntegerForm) {
@@ -141,7 +142,7 @@ func (e *evolution) add(parent *Column, f *datum.Field, t *datum.Type, positions
 	}
 }
 
-// create returns a new column with as many of a field's nested fields as the column limit allows, or nil if none fits.
+// create returns a new column with as many of f's nested fields as the column limit allows, or nil if none fits.
 func (e *evolution) create(f *datum.Field) *Column {
 	before := *e
 	e.LastColumnID++
@@ -173,7 +174,8 @@ func (e *evolution) create(f *datum.Field) *Column {
 	return c
 }
 
-// identify records on column c the names or the Protobuf number that identify field f in other versions of the record's schema.
+// identify records on column c the names or the Protobuf number that identify field f in other versions of the record's schema. A name is
+// not recorded if another field of t, the struct type around f, uses the name. A column has one number for each message.
 func (e *evolution) identify(parent, c *Column, f *datum.Field, t *datum.Type) {
 	switch {
 	case e.IsLegacy():
@@ -204,8 +206,8 @@ func (c *Column) hasNumberIn(f *datum.Field) bool {
 	return slices.ContainsFunc(c.Numbers, func(number string) bool { return strings.HasPrefix(number, message+"#") })
 }
 
-// hasNumberForAnother reports whether f's Protobuf number belongs to a child column whose own field is also in t. In that case, f is a
-// different field, and not a new name for the child's field.
+// hasNumberForAnother reports whether f's Protobuf number belongs to a child column whose own field is also in t. If so, f is a different
+// field, and not a new name for the child's field.
 func (c *Column) hasNumberForAnother(f *datum.Field, t *datum.Type) bool {
 	return slices.ContainsFunc(c.Children, func(child *Column) bool {
 		isOwn := func(other datum.Field) bool { return other.Name != f.Name && child.hasName(other.Name) }

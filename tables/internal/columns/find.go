@@ -46,7 +46,7 @@ func (c *Column) innermost() *Column {
 	return c
 }
 
-// fieldNamed returns the columns of the child field with the given name. It ignores case only if no field has exactly that name, because id
+// fieldNamed returns the columns of the child field with the given name. Case is ignored only if no field has exactly the name, because id
 // and ID can be different fields.
 func (c *Column) fieldNamed(name string) []*Column {
 	if found := c.fieldWith(func(child *Column) bool { return child.Name == name }); found != nil {
@@ -87,8 +87,8 @@ func (s *Schema) TextColumns(path string) (found []*Column) {
 	return found
 }
 
-// LastingPath replaces each name on a path with the name of the field's first column, which the field keeps after a rewrite. It returns ""
-// if there is no such field.
+// LastingPath replaces each name on a path with the name of the field's first column, which the field keeps after a rewrite. The result is
+// "" if there is no such field.
 func (s *Schema) LastingPath(path string) string {
 	var names []string
 	given := strings.Split(path, ".")

@@ -29,7 +29,8 @@ var (
 	times   = []datum.Kind{datum.Date, datum.Timestamp, datum.TimestampTZ}
 )
 
-// join returns the narrowest type that can hold the values of both types.
+// join returns the narrowest type that can hold the values of both types. A declared type always wins. If the earlier column was created
+// without Kafka Connect's types, the later, typed form wins.
 func join(earlier, later *datum.Type) *datum.Type {
 	switch {
 	case declared.Is(earlier.Semantic):
@@ -55,8 +56,8 @@ func join(earlier, later *datum.Type) *datum.Type {
 	return joined
 }
 
-// joinKinds returns the narrowest kind that can hold both kinds. Within the numbers or the times, that is the wider kind. Otherwise it is
-// JSON if either kind is nested or JSON, and String if not.
+// joinKinds returns the narrowest kind that can hold both kinds. Within the numbers or the times, the result is the wider kind. Otherwise
+// the result is JSON if either kind is nested or JSON, and String if not.
 func joinKinds(a, b datum.Kind) datum.Kind {
 	if a == b {
 		return a

@@ -10,7 +10,7 @@ import (
 	"github.com/cpnode/cpnode/internal/datum"
 )
 
-// This file converts a schema to and from Iceberg's JSON form. That form cannot record which field a column holds, or that a string is
+// This file converts a schema to and from Iceberg's JSON form. Iceberg's form cannot record which field a column holds, or that a string is
 // JSON. The column's doc therefore records both, in a format that parseDoc reads back.
 const (
 	docPrefix   = "The field "
@@ -83,7 +83,7 @@ func (s *Schema) UnmarshalJSON(text []byte) error {
 	return s.fill(s.Root, &t, false)
 }
 
-// TypeName returns the column's type as Iceberg's SQL writes it.
+// TypeName returns the column's type in the notation of Iceberg's SQL.
 func (c *Column) TypeName() string {
 	if c.IsLeaf() {
 		return c.jsonType().Type
@@ -133,7 +133,8 @@ func (c *Column) Doc() string {
 	return ""
 }
 
-// fill sets the type and the children of c from their JSON form. isJSON applies to the innermost element of lists and maps.
+// fill sets the type and the children of c from their JSON form. isJSON marks a string column that holds JSON, and applies to the innermost
+// element of lists and maps.
 func (s *Schema) fill(c *Column, t *jsonType, isJSON bool) (err error) {
 	if t == nil {
 		return fmt.Errorf("column %d has no type", c.ID)

@@ -26,7 +26,7 @@ func bySpelling(c *Column, f *datum.Field) bool {
 // renumbers other fields.
 var matchers = []matcher{byOtherName, bySource, byAlias, byNumber, bySpelling}
 
-// place matches the fields of t to the children of c. It returns the child's index for each field, or -1 if the field has no column.
+// place matches the fields of t to the children of c. The result has the child's index for each field, or -1 if the field has no column.
 func (s *Schema) place(c *Column, t *datum.Type) []int {
 	p := placement{s, c, t, slices.Repeat([]int{-1}, len(t.Fields)), make([]bool, len(c.Children))}
 	for i := range min(len(t.Fields), len(c.Children)) {
@@ -64,7 +64,7 @@ func (p *placement) assign(field, at int) {
 	p.taken[at] = true
 }
 
-// matchStored assigns the fields that were read from a data file to the columns that they were read from.
+// matchStored assigns each field read from a data file to the field's original column, unless the column is retired.
 func (p *placement) matchStored() {
 	for i, f := range p.typ.Fields {
 		if f.ColumnID == 0 {
@@ -77,7 +77,7 @@ func (p *placement) matchStored() {
 	}
 }
 
-// match assigns each unassigned field to the first free column that matches the field and can hold its values.
+// match assigns each unassigned field to the first free column that matches the field and can hold the field's values.
 func (p *placement) match(matches matcher) {
 	for i := range p.typ.Fields {
 		f := &p.typ.Fields[i]
@@ -95,7 +95,7 @@ func (p *placement) match(matches matcher) {
 }
 
 // canHold reports whether a column can hold the values of a field, after a type promotion if necessary. A promotion never changes the
-// result, so a field stays with its column.
+// result, so a field stays with the same column.
 func (s *Schema) canHold(c *Column, f *datum.Field) bool {
 	if s.IsLegacy() {
 		return c.canHold(f.Type, false)
@@ -122,7 +122,7 @@ func (c *Column) canHold(t *datum.Type, converts bool) bool {
 	return true
 }
 
-// canHoldKey is canHold for the key column of a map. It allows no type promotion, because Iceberg cannot promote map keys.
+// canHoldKey is canHold for the key column of a map. No type promotion is allowed, because Iceberg cannot promote map keys.
 func (c *Column) canHoldKey(t *datum.Type, converts bool) bool {
 	if converts {
 		return join(c.Type(), t).Kind == c.Kind
@@ -133,7 +133,7 @@ func (c *Column) canHoldKey(t *datum.Type, converts bool) bool {
 // widest maps both kinds of each Iceberg type promotion to the wider kind.
 var widest = map[datum.Kind]datum.Kind{datum.Int: datum.Long, datum.Long: datum.Long, datum.Float: datum.Double, datum.Double: datum.Double}
 
-// canBecome reports whether a primitive column is at least as wide as t, or can be promoted to it.
+// canBecome reports whether a primitive column is at least as wide as t, or can be promoted to t.
 func (c *Column) canBecome(t *datum.Type) bool {
 	if c.Kind != t.Kind {
 		return widest[c.Kind] != 0 && widest[c.Kind] == widest[t.Kind]
@@ -141,8 +141,8 @@ func (c *Column) canBecome(t *datum.Type) bool {
 	return c.Scale == t.Scale
 }
 
-// Sources returns, for each child of c, the indexes of the fields of t whose values the child holds. If a child has several fields, it gets
-// the first value that is present. A field is the source of two columns while a rewrite replaces one column with the other.
+// Sources returns, for each child of c, the indexes of the fields of t whose values the child holds. If a child has several fields, the
+// child gets the first non-null value. A field is the source of two columns while a rewrite replaces one column with the other.
 func (s *Schema) Sources(c *Column, t *datum.Type) [][]int {
 	sources := make([][]int, len(c.Children))
 	positions := s.place(c, t)
@@ -163,7 +163,7 @@ func (s *Schema) Sources(c *Column, t *datum.Type) [][]int {
 		if at >= 0 {
 			id = c.Children[at].ID
 		}
-		// The field also fills its column's joiner, unless t has a field for the joiner itself.
+		// The field also fills the column's joiner, unless t has a field for the joiner itself.
 		if joiner := c.joinerOf(id); joiner >= 0 && !slices.Contains(positions, joiner) {
 			sources[joiner] = append(sources[joiner], i)
 		}
@@ -181,6 +181,7 @@ func (s *Schema) sharedColumnOf(c *Column, t *datum.Type, f *datum.Field) int {
 	hasOwnColumn := slices.ContainsFunc(c.Children, func(child *Column) bool { return child.ID == f.ColumnID })
 	// The field was read from a data file, from a struct column that c replaces.
 	isFromReplacedStruct := f.ColumnID != 0 && !hasOwnColumn && !c.isRoot()
+	// A child takes f if the child results from a join and has f's name, or accepts any spelling of the name.
 	return slices.IndexFunc(c.Children, func(child *Column) bool {
 		isJoiner := len(child.Joins) > 0 && (child.AnySpelling || !c.isJoining(child))
 		isJoinedName := (isFromReplacedStruct || isJoiner) && child.isNamed(f)
@@ -208,7 +209,7 @@ func (s *Schema) ColumnsOf(row *datum.Type, name string) []*Column {
 	})
 }
 
-// columnOf returns one column of a top-level field, regardless of the column's type, or nil.
+// columnOf returns one column of a top-level field, regardless of the column's type, or nil. row is a result of RowType.
 func (s *Schema) columnOf(row *datum.Type, name string) *Column {
 	field := &datum.Field{Name: name}
 	positions := s.place(s.Root, row)
@@ -218,7 +219,7 @@ func (s *Schema) columnOf(row *datum.Type, name string) *Column {
 		case positions[i] >= 0:
 			return s.Root.Children[positions[i]]
 		default:
-			// No column holds the field's current type. Search below by its names and number alone.
+			// No column holds the field's current type. Search below by the field's names and number alone.
 			field = &row.Fields[i]
 		}
 	}

@@ -19,7 +19,7 @@ var reserved = []string{
 }
 
 // NameOf returns the preferred column name for a field: the field's first 128 characters, with an underscore in place of each character
-// that is not a letter or a digit.
+// other than a letter or a digit.
 func NameOf(field string) string {
 	const maxRunes = 128
 	runes := []rune(field)

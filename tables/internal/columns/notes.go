@@ -25,7 +25,7 @@ type Note struct {
 	Joins []int `json:"joins,omitempty"`
 	// Retired marks a plain column whose values a rewrite decodes into other columns.
 	Retired bool `json:"retired,omitempty"`
-	// AnySpelling marks a column that matches any spelling of its field's name: a declared column, or a struct that contains a declared
+	// AnySpelling marks a column that matches any spelling of the field's name: a declared column, or a struct that contains a declared
 	// column.
 	AnySpelling bool `json:"any-spelling,omitempty"`
 	// IsOversized marks a decimal whose schema declares more digits than Iceberg allows, and whose scale leaves too few digits before the

@@ -6,8 +6,8 @@ import (
 	"github.com/cpnode/cpnode/internal/datum"
 )
 
-// JavaScript writes 2.0 as 2, so a field of plain JSON often gets an integer column before its first fractional value arrives. That value
-// splits the field. A small table immediately replaces the integer column with the double column, before it commits any row of the split.
+// JavaScript writes 2.0 as 2, so a field of plain JSON often gets an integer column before the first fractional value arrives. The fraction
+// splits the field. A small table immediately replaces the integer column with the double column, before committing any row of the split.
 
 // isFractionalForm reports whether two types differ only in that whole has integers where fractional has doubles.
 func isFractionalForm(whole, fractional *datum.Type) bool {
@@ -20,7 +20,7 @@ func isFractionalForm(whole, fractional *datum.Type) bool {
 // NumberSplit is a field that is split into an integer column and a later double column.
 type NumberSplit struct{ Whole, Fractional *Column }
 
-// NumberSplitsSince returns the fields whose first column holds integers, and that have gained a double column since an earlier schema of
+// NumberSplitsSince returns the fields whose first column holds integers and that have gained a double column since an earlier schema of
 // the table.
 func (s *Schema) NumberSplitsSince(earlier *Schema) (splits []NumberSplit) {
 	s.Root.each(func(parent *Column) {

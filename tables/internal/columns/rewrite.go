@@ -11,17 +11,17 @@ import (
 )
 
 // A rewrite gives each split field one more column, the joiner, whose type can hold all the field's values. Files written from then on
-// store the field in both its old column and the joiner. Once all files have the joiner, the joiner takes over the position and the name of
+// store the field in both the old column and the joiner. Once all files have the joiner, the joiner takes over the position and the name of
 // the old columns. Queries therefore return the same results as before from every intermediate version of the table.
 
-// Modernize converts a legacy schema to the current rules, and adds columns for the given key and value types. Those types reveal which
+// Modernize converts a legacy schema to the current rules, and adds columns for the given key and value types. The types reveal which
 // legacy columns belong to the same field, and which columns hold Kafka Connect's types.
 func (s *Schema) Modernize(keys, values []*datum.Type) *Schema {
 	if !s.IsLegacy() {
 		return s
 	}
 	e := s.evolution()
-	// A legacy plain column is recognized by its name, value. Mark it only if no record has a field of that name.
+	// A legacy plain column is recognized by the name "value". Mark the column only if no record has a field with this name.
 	if !slices.ContainsFunc(values, hasPlainName) {
 		for _, c := range e.plainColumns() {
 			c.Plain = true
@@ -61,7 +61,7 @@ type Plan struct {
 	IsSeparate func(path string) bool
 }
 
-// BeginRewrite returns the schema that is in effect during a rewrite, which has both the old columns and their joiners.
+// BeginRewrite returns the schema in effect during a rewrite, which has both the old columns and their joiners.
 func (s *Schema) BeginRewrite(plan Plan) *Schema {
 	e := s.evolution()
 	e.Generation++
@@ -69,8 +69,8 @@ func (s *Schema) BeginRewrite(plan Plan) *Schema {
 	e.drop(plan.Empty)
 	e.IsRevised = s.IsRevised || plan.Revises
 	plain := plan.Plain
-	// Values without a schema stay whole. Make sure that a plain column of the current kind exists, so that older plain columns are joined
-	// with it.
+	// Values without a schema stay whole. Add a plain column of the current kind if necessary, so that the rewrite converts the older plain
+	// columns to the current kind.
 	if plain != 0 && len(e.plainColumns()) > 0 {
 		e.merge(e.Root, e.RowType(nil, PlainType(plain)))
 	}
@@ -82,8 +82,8 @@ func (s *Schema) BeginRewrite(plan Plan) *Schema {
 	return &e.Schema
 }
 
-// addJoiners adds a joiner for each field of a struct that is split, that must change to its declared type, or whose decimal scale the
-// rewrite lowers (see capsScaleOf). prefix is the path of the struct, with a trailing dot.
+// addJoiners adds a joiner for each field of a struct that is split, that must change to its declared type, or that is an oversized decimal
+// whose scale the rewrite caps (see capsScaleOf). prefix is the path of the struct, with a trailing dot.
 func (e *evolution) addJoiners(parent *Column, prefix string, declarations *declared.Field, plan *Plan) {
 	isSeparate := func(name string) bool { return plan.IsSeparate(prefix + name) }
 	for _, field := range joinSpellings(parent.fields(), declarations, isSeparate) {
@@ -203,8 +203,9 @@ func (c *Column) inherit(replaced *Column) {
 	}
 }
 
-// Continuing returns the schema to use after the table is rewound to an earlier version, whose schema is s. That is the current schema,
-// unless a rewrite has begun or ended since s. In that case it is a copy of s whose ids continue after the current schema's ids.
+// Continuing returns the schema to use after the table is rewound to an earlier version, whose schema is s. The result is the current
+// schema, unless a rewrite has begun or ended since s. After a rewrite, the result is a copy of s whose ids continue after the current
+// schema's ids.
 func (s *Schema) Continuing(current *Schema) *Schema {
 	if s.Generation == current.Generation {
 		return current

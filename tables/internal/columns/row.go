@@ -70,7 +70,7 @@ func (s *Schema) OwnType() (_ *datum.Type, columnsLeft int) {
 }
 
 // WithoutRedeclared returns the schema without the columns that the running rewrite replaces with declared columns. When records are
-// decoded with that schema, their numbers reach the declared columns with all digits.
+// decoded with the result, their numbers reach the declared columns with all digits.
 func (s *Schema) WithoutRedeclared() *Schema {
 	without := *s
 	without.Root = s.Root.clone()
@@ -84,8 +84,8 @@ func (s *Schema) WithoutRedeclared() *Schema {
 	return &without
 }
 
-// RowType returns the row type for records with the given key and value types. Either type may be nil. A value that is not a struct becomes
-// a single field named value. A decoded key is the last field of _kafka.
+// RowType returns the row type for records with the given key and value types. Either type may be nil. A non-struct value becomes a single
+// field named value. A decoded key is the last field of _kafka.
 func (s *Schema) RowType(key, value *datum.Type) *datum.Type {
 	kafka := &datum.Type{Kind: datum.Struct, Fields: slices.Clone(kafkaFields)}
 	switch {

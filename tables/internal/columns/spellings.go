@@ -11,8 +11,8 @@ import (
 // The fields amount and Amount get the columns amount and Amount_2. SQL is case-insensitive, so a query of either name reads only the first
 // column. The two spellings are probably one field, unless some record has both.
 
-// Respelled finds the children whose field names differ from an earlier field only in spelling. It maps the id of each such child to the
-// column ids of the earlier fields. If the user has declared both spellings, they count as different fields.
+// Respelled finds the children whose field names differ from an earlier field only in spelling. The result maps the id of each such child
+// to the column ids of the earlier fields. If the user has declared both spellings, they count as different fields.
 func (c *Column) Respelled() map[int][]int {
 	respelled := map[int][]int{}
 	byKey := map[string][]int{}
@@ -24,6 +24,7 @@ func (c *Column) Respelled() map[int][]int {
 		}
 		key := declared.SpellingKey(group[0].Source)
 		earlier := byKey[key]
+		// AnySpelling marks a declared column, or a struct around a declared column.
 		areBothDeclared := declaredKeys[key] && group[0].AnySpelling
 		for _, member := range group {
 			if len(earlier) > 0 && !areBothDeclared {
@@ -54,7 +55,8 @@ func (s *Schema) SpelledLeaves() map[int]bool {
 	return ids
 }
 
-// isSeparateSpelling reports whether a struct has another spelling of a field's name, which is a different field.
+// isSeparateSpelling reports whether a struct has another spelling of a field's name, which is a different field. If f.IsAlternative is
+// set, no record has had both spellings, so they count as one field.
 func isSeparateSpelling(t *datum.Type, f *datum.Field) bool {
 	key := declared.SpellingKey(f.Name)
 	isOtherSpelling := func(other datum.Field) bool { return other.Name != f.Name && declared.SpellingKey(other.Name) == key }
@@ -112,7 +114,8 @@ func (s *Schema) OtherSpellings(path string) (others []string) {
 	return slices.Compact(others)
 }
 
-// SpellingKeys returns the spelling key of each field on a path. The path may name a column by its own name, such as Email_2.
+// SpellingKeys returns the declared.SpellingKey of each field on a path. The path may name a column by the column's name, such as Email_2,
+// instead of the field's name.
 func (s *Schema) SpellingKeys(path string) []string {
 	names := strings.Split(path, ".")
 	keys := make([]string, len(names))
@@ -137,7 +140,7 @@ func (s *Schema) LastingSpelling(path string) string {
 		}
 		c := found[0]
 		byField := strings.Join(append(slices.Clone(names[:i]), c.Source), ".")
-		// Use the field name only if it can be part of a dotted path, and if that path finds the same column.
+		// Use the field name only if the name has no dot, and if the resulting path finds the same column.
 		if parent.Respelled()[c.ID] != nil && !strings.Contains(c.Source, ".") && slices.Contains(s.Find(byField), c) {
 			names[i] = c.Source
 		}

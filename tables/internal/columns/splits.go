@@ -9,7 +9,7 @@ import (
 )
 
 // Splits returns a message for each field whose values are stored in several columns. decodes means that values without a schema are now
-// decoded into columns. In that case, Splits also reports that earlier rows have their whole value in a plain column.
+// decoded into columns. Splits then also reports that earlier rows have their whole value in a plain column.
 func (s *Schema) Splits(decodes bool) []string {
 	lines := s.Root.splits("")
 	if plain := s.plainColumns(); decodes && len(plain) > 0 {
@@ -38,7 +38,7 @@ func (c *Column) splits(path string) (lines []string) {
 	return lines
 }
 
-// fields returns the children of a struct, grouped by the field that they hold. It omits the joiners of a running rewrite.
+// fields returns the children of a struct, grouped by field. The built-in columns and the joiners of a running rewrite are omitted.
 func (c *Column) fields() (groups [][]*Column) {
 	if c.Kind != datum.Struct {
 		return nil
@@ -49,7 +49,8 @@ func (c *Column) fields() (groups [][]*Column) {
 			continue
 		}
 		identities := child.identities()
-		// The child joins the earliest group with which it shares a name or number, or else starts a group.
+		// The child joins the earliest group with the same name or number, or else starts a group. A Distinct child only reuses the name of
+		// a renamed field, and always starts a group.
 		group := len(groups)
 		for _, identity := range identities {
 			if earlier, isKnown := byIdentity[identity]; isKnown && !child.Distinct {
@@ -81,8 +82,8 @@ func (c *Column) identities() (all []string) {
 	return all
 }
 
-// plainColumns returns the columns that store values without a schema. A legacy table does not mark those columns, so they are recognized
-// by name and type: a field of a real schema is seldom the first column and named value.
+// plainColumns returns the columns that store values without a schema. A legacy table does not mark such columns, so they are recognized by
+// name and type: a field of a real schema is seldom the first column and named value.
 func (s *Schema) plainColumns() (plain []*Column) {
 	for i, c := range s.Root.ownChildren() {
 		isPlain := c.Plain
@@ -99,8 +100,8 @@ func (s *Schema) plainColumns() (plain []*Column) {
 	return plain
 }
 
-// Displaced returns the ids of the second and later columns of each split field. A query of the field does not read those columns, because
-// the first column has the field's name.
+// Displaced returns the ids of the second and later columns of each split field. A query of the field does not read the later columns,
+// because the first column has the field's name.
 func (c *Column) Displaced() (ids []int) {
 	for _, group := range c.fields() {
 		for _, member := range group[1:] {

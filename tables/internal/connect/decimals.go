@@ -11,19 +11,19 @@ import (
 	"github.com/cpnode/cpnode/internal/datum"
 )
 
-// CappedScale is the scale of a decimal column whose values have varying scales, or may have more digits than Iceberg allows. It leaves 20
-// digits before the point.
+// CappedScale is the scale of a decimal column whose values have varying scales, or may have more digits than Iceberg allows. The scale
+// leaves 20 digits before the point.
 const CappedScale = 18
 
 // These limits keep the arithmetic on a value cheap.
 const maxDecimalBytes, maxDecimalText, maxDecimalScale = 128, 1000, 400
 
-// unscaledPrefix is the start of the Semantic of a decimal that is read from raw or base64-encoded bytes. The scale of those bytes follows
-// the prefix, because Upgrade has no other way to learn the scale.
+// unscaledPrefix is the start of the Semantic of a decimal read from raw or base64-encoded bytes. The scale of the bytes follows the
+// prefix, because Upgrade has no other way to learn the scale.
 const unscaledPrefix = datum.ConnectDecimal + " of scale "
 
-// setDecimal sets typed to the decimal type that holds the values of t. The type has the precision and scale that the schema declares, as
-// far as Iceberg allows them. The defaults are 38 digits and CappedScale.
+// setDecimal sets typed to the decimal type that holds the values of t. The type has the precision and scale from the record's schema
+// (t.Declared), within Iceberg's limits. The defaults are 38 digits and CappedScale.
 func (r Rules) setDecimal(typed, t *datum.Type) {
 	typed.Kind = datum.Decimal
 	typed.Precision = datum.MaxPrecision
@@ -32,11 +32,12 @@ func (r Rules) setDecimal(typed, t *datum.Type) {
 	if declared == nil {
 		return
 	}
+	// A scale of 38 or more leaves no digit before the point, and is kept only if the precision is exactly 38.
 	if declared.Scale < datum.MaxPrecision || declared.Precision == datum.MaxPrecision {
 		typed.Scale = min(max(declared.Scale, 0), datum.MaxPrecision)
 	}
 	if declared.Precision > datum.MaxPrecision {
-		// Keep the declared digits, so that the column can be marked as oversized.
+		// Keep the declared digits, so that the column can be marked as having more digits than Iceberg allows.
 		typed.Declared = declared
 	}
 	if r.CapsScale && declared.Precision > datum.MaxPrecision {
@@ -51,8 +52,8 @@ func (r Rules) setDecimal(typed, t *datum.Type) {
 	}
 }
 
-// decimalConversion returns the conversion to the decimal type to from a struct, text, a double or unscaled bytes. It returns nil if the
-// Semantic of to does not allow values of type from.
+// decimalConversion returns the conversion from a struct, text, a double or unscaled bytes to a decimal. The result is nil if to.Semantic
+// does not allow values of type from.
 func decimalConversion(from, to *datum.Type) conversion {
 	isConnect := to.Semantic == datum.ConnectDecimal
 	scaleText, isUnscaled := strings.CutPrefix(to.Semantic, unscaledPrefix)
@@ -101,8 +102,8 @@ func decimalOfStruct(from, to *datum.Type) conversion {
 	}
 }
 
-// decimalOfJSON returns the conversion for a decimal in JSON. It accepts both a number and base64 text, because the schema does not state
-// the converter's decimal.format.
+// decimalOfJSON returns the conversion for a decimal in JSON. The conversion accepts both a number and base64 text, because the schema does
+// not state the converter's decimal.format.
 func decimalOfJSON(declared *datum.Digits, to *datum.Type) conversion {
 	return func(a *datum.Arena, field string, v *datum.Value) datum.Value {
 		if jsontext.Value(v.Bytes).Kind() != '"' {
@@ -131,6 +132,7 @@ func decimalOfBytes(a *datum.Arena, field string, unscaled []byte, scale int64, 
 		return a.Lose(field, "has no digits")
 	case len(unscaled) > maxDecimalBytes:
 		return a.Lose(field, "has too many digits")
+	// Fast path: the value needs no rescaling.
 	case scale == int64(to.Scale) && len(unscaled) <= 16:
 		return a.Decimal(field, unscaled, to.Precision)
 	}
@@ -155,8 +157,8 @@ func DecimalOfText(a *datum.Arena, field, text string, to *datum.Type) datum.Val
 	return Rescale(a, field, unscaled, int64(len(fraction))-exponent, to)
 }
 
-// Rescale converts the unscaled number n with the given scale to a decimal type. It rounds half away from zero, as PostgreSQL does. A
-// rounded value is reported as a loss but is not null, so that sums still include it.
+// Rescale converts the unscaled number n with the given scale to a decimal type. Rescale rounds half away from zero, as PostgreSQL does. A
+// rounded value is reported as a loss but is not null, so that sums still include the value.
 func Rescale(a *datum.Arena, field string, n *big.Int, scale int64, to *datum.Type) datum.Value {
 	if scale < -maxDecimalScale || scale > maxDecimalScale {
 		return a.Lose(field, "has too many digits")
@@ -177,7 +179,7 @@ func Rescale(a *datum.Arena, field string, n *big.Int, scale int64, to *datum.Ty
 	return v
 }
 
-// twosComplement encodes n as big-endian two's complement. It may modify n.
+// twosComplement encodes n as big-endian two's complement, and may modify n.
 func twosComplement(n *big.Int) []byte {
 	size := n.BitLen()/8 + 1
 	if n.Sign() < 0 {

@@ -16,7 +16,7 @@ var (
 	errEnd         = errors.New("the record does not end after its payload")
 )
 
-// envelopeReader decodes the payloads of the JsonConverter records with one schema. It does not convert logical types.
+// envelopeReader decodes the payloads of the JsonConverter records with one schema, without converting logical types.
 type envelopeReader struct {
 	schema []byte
 	root   *node
@@ -107,7 +107,7 @@ func (d *decoder) bracket() {
 	}
 }
 
-// more reports whether an object or an array has another item. If not, it consumes the closing bracket.
+// more reports whether an object or an array has another item. If not, more consumes the closing bracket.
 func (d *decoder) more() bool {
 	if kind := d.peek(); kind != '}' && kind != ']' && kind != 0 {
 		return true
@@ -152,7 +152,7 @@ func (n *node) object(d *decoder, a *datum.Arena) datum.Value {
 	return datum.Nested(items)
 }
 
-// pair decodes a [key, value] array as a struct. The JsonConverter writes a map's entries that way if the keys are not strings.
+// pair decodes a [key, value] array as a struct. The JsonConverter writes a map's entries as such arrays if the keys are not strings.
 func (n *node) pair(d *decoder, a *datum.Arena) datum.Value {
 	items := a.Values(len(n.children))
 	d.bracket()
@@ -229,7 +229,7 @@ func (n *node) integer(text jsontext.Value, a *datum.Arena) datum.Value {
 	return datum.Integer(value)
 }
 
-// float parses a JSON number as a Float or a Double. It also accepts NaN and the infinities, which are written as strings.
+// float parses a JSON number as a Float or a Double. float also accepts NaN and the infinities, which are written as strings.
 func (n *node) float(text jsontext.Value, a *datum.Arena) datum.Value {
 	switch string(text) {
 	case `"NaN"`, `"Infinity"`, `"-Infinity"`:

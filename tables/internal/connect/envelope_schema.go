@@ -32,7 +32,8 @@ var scalarKinds = map[string]datum.Kind{
 	"float": datum.Float, "double": datum.Double, "string": datum.String, "bytes": datum.Binary,
 }
 
-// parseSchema returns the root node for a Kafka Connect schema, or nil if the text is not such a schema.
+// parseSchema returns the root node for a Kafka Connect schema, or nil if the text is not such a schema. The text is the "schema" member of
+// a JsonConverter record.
 func parseSchema(text []byte) *node {
 	var s schema
 	if json.Unmarshal(text, &s) != nil || !s.isValid() {
@@ -69,7 +70,7 @@ func (s *schema) isValid() bool {
 
 type nodeBuilder struct{ expansion datum.Expansion[*schema] }
 
-// build returns the node that reads the values of a schema. field names those values in loss messages.
+// build returns the node that reads the values of a schema. field names the values in loss messages.
 func (b *nodeBuilder) build(s *schema, field string) *node {
 	n := &node{field: field, typ: datum.Of(datum.JSON)}
 	switch {
@@ -102,8 +103,7 @@ func (b *nodeBuilder) buildStruct(n *node, s *schema) {
 	}
 }
 
-// buildCollection builds the node for an array or a map. A map whose keys are not strings becomes a list of structs, as in the Avro
-// converters.
+// buildCollection builds the node for an array or a map. A map with non-string keys becomes a list of structs, as in the Avro converters.
 func (b *nodeBuilder) buildCollection(n *node, s *schema) {
 	if !b.expansion.EnterCollection(s) {
 		return

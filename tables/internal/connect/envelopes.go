@@ -74,7 +74,7 @@ func (e *Envelopes) schema(text jsontext.Value) *cachedSchema {
 	return s
 }
 
-// payloadAfter returns the text from the payload on, if text begins with the schema and the payload is the next member.
+// payloadAfter returns the text that follows "payload":, if text begins with the given schema and the payload is the next member.
 func payloadAfter(text, schema []byte) (_ []byte, found bool) {
 	rest, found := bytes.CutPrefix(text, schema)
 	if !found {

@@ -1,7 +1,9 @@
 // Package connect converts the logical types of Kafka Connect, Debezium and Avro to table types, and decodes the records of Kafka's
-// JsonConverter. A type's semantic is the name of its logical type. docs/table-types.md lists the result for each type.
+// JsonConverter. A type's semantic is the name of its logical type. docs/table-types.md lists the result for each type. A conversion
+// converts one non-null value. A node reads the JSON values of one schema within a JsonConverter record.
 //
-// A value that does not fit its type exactly is rounded or becomes null, and sets the arena's Loss.
+// A value that does not fit the table type exactly is rounded or becomes null. Arena.Lose reports such a loss in the arena's Loss, and
+// returns null.
 package connect
 
 import (
@@ -16,10 +18,10 @@ type Rules struct {
 	CapsScale bool
 }
 
-// Reader wraps inner in a reader that converts each field with a known logical type. It returns inner if no field changes. Fields keep
+// Reader wraps inner in a reader that converts each field with a known logical type. The result is inner if no field changes. Fields keep
 // their names, aliases and Protobuf numbers, except for numbers that a converter generated.
 func (r Rules) Reader(inner datum.Reader) datum.Reader {
-	// An Approximate reader reads Kafka Connect's decimals as doubles. Its exact form keeps all their digits.
+	// An Approximate reader reads Kafka Connect's decimals as doubles. The reader's exact form keeps all their digits.
 	if approximate, is := inner.(datum.Approximate); is {
 		inner = approximate.Exact()
 	}
@@ -37,9 +39,9 @@ func (r Rules) Reader(inner datum.Reader) datum.Reader {
 	return &reader{inner, typ, root}
 }
 
-// Upgrade returns the conversion of a non-null value that release 0.5.0 stored with the type stored, for a field that Reader now gives the
-// type typed. It returns nil if that release could not have stored such a field with that type. Upgrade only uses the Kind, Precision,
-// Scale and Semantic of typed.
+// Upgrade returns the conversion for values that release 0.5.0 stored without regard to their logical type. stored is the old column's
+// type, and typed is the type that Reader now gives the field. The result is nil if release 0.5.0 could not have created the old column for
+// such a field. Upgrade only uses the Kind, Precision, Scale and Semantic of typed.
 func Upgrade(stored, typed *datum.Type) func(a *datum.Arena, v *datum.Value) datum.Value {
 	convert := conversionOf(stored, typed)
 	if convert == nil || stored.Kind == datum.JSON { // only an exact reader returns decimals as JSON
@@ -113,7 +115,7 @@ func (p *plan) apply(a *datum.Arena, v *datum.Value) {
 		a.Charge(0, len(v.Bytes))
 	default:
 		for i := range v.Items {
-			// The items of a list all use its one part, and the items of a map alternate between key and value.
+			// The items of a list all use the only part, and the items of a map alternate between key and value.
 			p.parts[i%len(p.parts)].apply(a, &v.Items[i])
 		}
 	}

@@ -59,8 +59,7 @@ var rules = map[string]rule{
 	datum.Base64: {fromText, datum.Binary, base64Bytes},
 }
 
-// tableType returns the table type for t's semantic, or nil if there is none. It does not check that t's kind can be converted to that
-// type.
+// tableType returns the table type for t's semantic, or nil if there is none. tableType does not check whether t's kind is convertible.
 func (r Rules) tableType(t *datum.Type) *datum.Type {
 	typed := &datum.Type{Name: t.Name, Semantic: t.Semantic}
 	scalar, hasRule := rules[t.Semantic]
@@ -79,8 +78,8 @@ func (r Rules) tableType(t *datum.Type) *datum.Type {
 	return typed
 }
 
-// conversionFrom is like conversionOf, but also converts a decimal that a reader returns as JSON text. That conversion needs from.Declared,
-// which a table does not store.
+// conversionFrom is like conversionOf, but also converts a decimal that a reader returns as JSON text. Such a conversion needs
+// from.Declared, which a table does not store.
 func conversionFrom(from, to *datum.Type) conversion {
 	if from.Kind == datum.JSON && to.Semantic == datum.ConnectDecimal {
 		return decimalOfJSON(from.Declared, to)
@@ -88,7 +87,8 @@ func conversionFrom(from, to *datum.Type) conversion {
 	return conversionOf(from, to)
 }
 
-// conversionOf returns the conversion between two types, or nil if there is none. It only uses the parts of the types that a table stores.
+// conversionOf returns the conversion between two types, or nil if there is none. Unlike conversionFrom, conversionOf only uses the parts
+// of the types that a table stores.
 func conversionOf(from, to *datum.Type) conversion {
 	r, hasRule := rules[to.Semantic]
 	switch {
@@ -102,7 +102,7 @@ func conversionOf(from, to *datum.Type) conversion {
 	return nil
 }
 
-// fieldIndex returns the position of a struct's field that has this name and one of the kinds, or -1.
+// fieldIndex returns the position of a struct's field with this name and any of the kinds, or -1.
 func fieldIndex(t *datum.Type, name string, kinds ...datum.Kind) int {
 	return slices.IndexFunc(t.Fields, func(f datum.Field) bool { return f.Name == name && slices.Contains(kinds, f.Type.Kind) })
 }
@@ -110,7 +110,7 @@ func fieldIndex(t *datum.Type, name string, kinds ...datum.Kind) int {
 // Placeholder is what Debezium sends for a large PostgreSQL value (TOAST) that an update did not change.
 const Placeholder = "__debezium_unavailable_value"
 
-// jsonText validates a string that Debezium marks as JSON. Debezium's placeholder for an unchanged TOAST value is not valid JSON, so it
+// jsonText validates a string that Debezium marks as JSON. Debezium's placeholder for an unchanged TOAST value is not valid JSON, and so
 // becomes a JSON string.
 func jsonText(a *datum.Arena, field string, v *datum.Value) datum.Value {
 	if string(v.Bytes) == Placeholder {

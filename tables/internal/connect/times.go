@@ -64,8 +64,8 @@ func isoTime(_ *datum.Arena, _ string, v *datum.Value) datum.Value {
 	return datum.Bytes(withoutZone(v.Bytes))
 }
 
-// timeOfDay returns a conversion from a count of units to the text of a time of day. It accepts any count, because PostgreSQL has 24:00:00,
-// and MySQL has negative times and hundreds of hours.
+// timeOfDay returns a conversion from a count of units to the text of a time of day. Any count is accepted, because PostgreSQL has
+// 24:00:00, and MySQL has negative times and hundreds of hours.
 func timeOfDay(unit time.Duration) conversion {
 	perSecond := uint64(time.Second / unit)
 	return func(_ *datum.Arena, _ string, v *datum.Value) datum.Value {
@@ -89,7 +89,7 @@ func appendFraction(text []byte, nanoseconds uint64) []byte {
 	return bytes.TrimRight(fmt.Appendf(text, ".%09d", nanoseconds), "0")
 }
 
-// timeOfStruct returns the conversion for google.type.TimeOfDay.
+// timeOfStruct returns the conversion for google.type.TimeOfDay to text, or nil if the struct is missing one of the four integer fields.
 func timeOfStruct(from *datum.Type) conversion {
 	var positions []int
 	for _, name := range []string{"hours", "minutes", "seconds", "nanos"} {

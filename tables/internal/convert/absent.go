@@ -12,12 +12,13 @@ import (
 // This file counts the absent records, which never became rows: records before the table's first offsets, records in gaps, and records
 // without a key in an upsert table. A gap is a range of offsets that the topic deleted or compacted before the table read them.
 
-// AbsentOf counts the records that never became rows of a job's table: records deleted before the table was created, records without a key
-// in an upsert table, and records in gaps. A gap is a range of offsets that the topic deleted or compacted before the table read them. A
-// partition's Passed is the total size of its gaps.
+// AbsentOf counts the records missing from a job's table: records deleted before the table was created, records without a key in an upsert
+// table, and records in gaps. A gap is a range of offsets that the topic deleted or compacted before the table read them. p.Passed is the
+// total size of a partition's gaps, and absent.Passed holds the part already counted.
 func AbsentOf(job *Job) missed.Absent {
 	absent := job.Base.Missed.Absent
 	absent.Keyless = job.Table.Totals.Keyless
+	// The table has no commit yet.
 	if job.Table.Version == 0 {
 		absent.Skipped, absent.Beginning = beginningOf(job)
 	}
@@ -57,12 +58,13 @@ func mayHaveLostTombstones(job *Job, p *ops.TablePartition) bool {
 	return job.Origin.Time.Sub(waitingSince).Milliseconds() > t.DeleteRetentionMs
 }
 
-// beginningOf returns how many offsets the topic had deleted before a table's first commit. For an upsert table, it also returns whether
-// rows may be missing as a result. That is still unknown if the topic was empty when the table was created, because a new Debezium snapshot
-// may follow. Compaction never advances a log start offset, so a compacted topic skips nothing.
+// beginningOf returns how many offsets the topic had deleted before a table's first commit. For an upsert table, the second result is
+// whether rows may be missing as a consequence. The answer is still unknown if the topic was empty when the table was created, because a
+// new Debezium snapshot may follow. Compaction never advances a log start offset, so a compacted topic skips nothing.
 func beginningOf(job *Job) (skipped int64, _ missed.Beginning) {
 	wasEmpty := true
 	for _, p := range job.Table.Partitions {
+		// p.Passed counts the offsets deleted or compacted after the table was created.
 		skipped += max(p.Offset-p.Passed, 0)
 		hasOnlyLaterRecords := job.Table.CreatedAt != 0 && p.PendingSince >= job.Table.CreatedAt
 		wasEmpty = wasEmpty && (p.Offset == p.EndOffset || hasOnlyLaterRecords)
@@ -86,6 +88,7 @@ func (u *upserts) recordIncomplete(result *Result, rows int64) {
 	ledger := &result.Ledger
 	ledger.Absent.Keyless += u.keyless
 	ledger.Absent.Beginning = u.beginningAfter(ledger.Absent.Beginning)
+	// An applied truncate event has removed all earlier rows, and so the earlier problems with source tables.
 	if u.truncates {
 		ledger.Truncated = missed.Count{}
 		ledger.HasUnknownSources = false
@@ -104,9 +107,8 @@ func (u *upserts) recordIncomplete(result *Result, rows int64) {
 const decodedKeyPath = "_kafka.decoded_key"
 
 // beginningAfter updates, after a round, whether the table may be missing rows because the topic had deleted offsets before the table was
-// created. It returns "" if those offsets no longer matter, which is the case after a truncate event, or once a new Debezium snapshot
-// begins. If the topic was empty (BeginningUnknown), any first record other than a Debezium change event counts as the beginning of a
-// snapshot.
+// created. The result is "" if the deleted offsets no longer matter: after a truncate event, or once a new Debezium snapshot begins. If the
+// topic was empty (BeginningUnknown), any first record other than a Debezium change event counts as the beginning of a snapshot.
 func (u *upserts) beginningAfter(before missed.Beginning) missed.Beginning {
 	switch {
 	case before == "" || len(u.changes) == 0:

@@ -14,8 +14,8 @@ import (
 )
 
 // Below feature level 12, a table did not count rows without a schema, rows with other spellings, or keys that look like numbers. An audit
-// searches for those rows once, so that the table reports them even if it gets no further records. Most tables have no column that could
-// hold such rows, and their audit reads no file.
+// searches for such rows once, so that the table reports them even without further records. Most tables have no column that could hold such
+// rows, and their audit reads no file.
 
 // The limits of the sample that an audit reads.
 const maxAuditedFiles, maxAuditedRows = 64, 1_000_000
@@ -86,7 +86,8 @@ func newAudit(job *Job) *audit {
 	return a
 }
 
-// read audits one data file. It counts the rows without a schema from the file's statistics, and samples the file if the limits allow.
+// read audits one data file. All rows count as having no schema if the file's statistics show any value in a column for schemaless values.
+// The file is also sampled, within the audit's limits.
 func (a *audit) read(ctx context.Context, e *iceberg.Entry) error {
 	if slices.ContainsFunc(a.plainIDs, func(id int) bool { return !e.File.IsAllNull(id) }) {
 		a.schemaless += e.LiveRows()
@@ -107,8 +108,8 @@ func (a *audit) read(ctx context.Context, e *iceberg.Entry) error {
 	return err
 }
 
-// sample scans the rows of a file that are not deleted. It counts the rows that are missed because a field has several spellings, and looks
-// for undecoded keys that resemble numbers.
+// sample scans the live rows of a file, counts the rows missed because a field has several spellings, and looks for undecoded keys that
+// resemble the output of Kafka's LongSerializer.
 func (a *audit) sample(ctx context.Context, e *iceberg.Entry) error {
 	deleted, err := a.Folder.ReadDeletes(ctx, e)
 	if err != nil {
@@ -129,8 +130,8 @@ func (a *audit) sample(ctx context.Context, e *iceberg.Entry) error {
 	})
 }
 
-// recordKey records whether a row has an undecoded key that looks like a long. keys holds the raw key, followed by the decoded key's
-// columns.
+// recordKey records whether a row has an undecoded key that looks like the output of Kafka's LongSerializer, in a table that decodes other
+// keys. keys holds the raw key, followed by the decoded key's columns.
 func (a *audit) recordKey(keys []datum.Value) {
 	isDecoded := slices.ContainsFunc(keys[1:], func(v datum.Value) bool { return v.Present })
 	if len(a.decodedKeyIDs) > 0 && !isDecoded && schemaframe.LooksLikeLong(keys[0].Bytes) {

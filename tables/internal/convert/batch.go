@@ -32,7 +32,8 @@ func newAborts(listed []kmsg.FetchResponseTopicPartitionAbortedTransaction) abor
 	return a
 }
 
-// hides reports whether a batch is a transaction marker or belongs to an aborted transaction. It must be called for all batches, in order.
+// hides reports whether a batch is a transaction marker or belongs to an aborted transaction. hides must be called for all batches, in
+// order.
 func (a aborts) hides(b recordbatch.Batch) bool {
 	producer := b.ProducerID()
 	hasBegun := func(first int64) bool { return first <= lastOffset(b) }

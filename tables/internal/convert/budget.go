@@ -6,11 +6,11 @@ import (
 	"github.com/cpnode/cpnode/internal/datum"
 )
 
-// A row group has up to 75,000 records, and decoding may expand each record up to datum.MaxBudget. The row group therefore has its own
+// A row group has up to 75,000 records, and decoding may expand each record up to datum.MaxBudget. The row group therefore has separate
 // limits, which ordinary records do not reach. A row group's work is measured in steps: one for each value, cell, and bytesPerStep bytes.
 const (
 	bytesPerStep = 16
-	// Once the work reaches throttleWork, a record's budget is proportional to the record's size. That stops the records that expand
+	// Once the work reaches throttleWork, a record's budget is proportional to the record's size. The limit stops the records that expand
 	// greatly, and does not affect the other records.
 	throttleWork = 64 << 20
 	// Once the work reaches maxWork, no more records are decoded.
@@ -29,7 +29,8 @@ func (e *encoder) work() int64 {
 }
 
 // setBudget limits the work and the memory for decoding a row's key and value, and for writing the row's cells. Once the row group has
-// become expensive or large, the limits are proportional to the record's size. Beyond maxWork, the record is stored as raw bytes.
+// become expensive or large, the limits are proportional to the record's size. Beyond maxWork, the record is stored as raw bytes. Work is
+// measured in steps: one for each value, each cell, and each bytesPerStep bytes.
 func (e *encoder) setBudget(r *row) {
 	size := len(r.key) + len(r.value) + len(r.headers)
 	budget := datum.MaxBudget

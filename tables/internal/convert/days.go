@@ -23,8 +23,8 @@ const (
 	uploads          = 16 // concurrent requests to the object store
 )
 
-// days is the sink of an append table. It sorts the rows of a round into one file for each day. A day's file is opened only with its first
-// row group, so few files are open regardless of the number of days.
+// days is the sink of an append table. The sink sorts the rows of a round into one file for each day. A day's file is opened only with the
+// first row group, so few files are open regardless of the number of days.
 type days struct {
 	*Job
 	*decoders
@@ -53,8 +53,8 @@ type openFile struct {
 	encoding sync.WaitGroup
 }
 
-// add buffers a row under the day of its timestamp. If the buffers are full, add first flushes the largest one. It returns errFull if the
-// round has too many days.
+// add buffers a row under the day of the row's timestamp. If the buffers are full, add first flushes the largest buffer. errFull means that
+// the round has too many days.
 func (d *days) add(ctx context.Context, r row, key, value decoding) error {
 	if d.buffered >= groupBytes {
 		if err := d.flushLargest(ctx); err != nil {
@@ -87,7 +87,8 @@ func (d *days) expectedBytes() int64 {
 	return int64(float64(d.taken) * float64(d.written.Load()) / float64(encoded))
 }
 
-// flushLargest flushes the day with the most buffered bytes. It returns errFull if the rows are scattered over too many days.
+// flushLargest flushes the day with the most buffered bytes. errFull means that the rows are scattered over too many days for row groups of
+// a useful size.
 func (d *days) flushLargest(ctx context.Context) error {
 	var largest iceberg.Day
 	var size int64
@@ -113,6 +114,7 @@ func (d *days) flush(ctx context.Context, number iceberg.Day) error {
 	if err != nil {
 		return err
 	}
+	// Rows of plain JSON get their final inferred types, which may add columns to d.layout.
 	for i := range rows.rows {
 		rows.rows[i].shape = d.settle(rows.rows[i].shape)
 	}

@@ -28,8 +28,8 @@ type event struct {
 	beginsSnapshot bool
 }
 
-// readSource sets the event's source position and source table name from an envelope's source block. member returns a member of that block
-// as text, or "" if it is absent.
+// readSource sets the event's source position and source table name from an envelope's source block. member returns a member of the block
+// as text, or "" for an absent member.
 func (e *event) readSource(member func(name string) string) {
 	const maxSourceBytes = 200
 	e.isDebezium = true
@@ -102,7 +102,7 @@ func (e *envelope) eventOf(v *datum.Value) event {
 	return found
 }
 
-// eventOfRow returns the event of a decoded value that has no envelope.
+// eventOfRow returns the event of a decoded value that has no envelope. Debezium marks an unwrapped deletion with the field __deleted.
 func eventOfRow(t *datum.Type, v *datum.Value) event {
 	if at := fieldOf(t, deletedField); at >= 0 && datum.TextOf(t.Fields[at].Type, &v.Items[at]) == "true" {
 		return event{op: opDelete}
@@ -111,7 +111,7 @@ func eventOfRow(t *datum.Type, v *datum.Value) event {
 }
 
 // eventOfJSON returns the change event that a plain JSON value represents, and the JSON text of the row. The row is the "after" member of a
-// Debezium envelope. It is the whole value if there is no envelope, or if an update has no "after", as with MongoDB.
+// Debezium envelope. The row is the whole value if there is no envelope, or if an update has no "after", as with MongoDB.
 func eventOfJSON(value []byte) (_ event, row []byte) {
 	var whole struct {
 		Op      string         `json:"op"`

@@ -6,11 +6,11 @@ import (
 	"strings"
 )
 
-// A source position only orders events that have the same timestamp, so it may omit the high bits of a counter that seldom changes. Tables
+// A source position only orders events that have the same timestamp, and so may omit the high bits of a counter that seldom changes. Tables
 // store positions, so the way they are packed must never change.
 
-// positionOf returns the position of a change in its database's log, or 0 if unknown. member returns a member of the envelope's source
-// block as text, or "" if it is absent.
+// positionOf returns the position of a change in the source database's log, or 0 if unknown. member returns a member of the envelope's
+// source block as text, or "" for an absent member.
 func positionOf(member func(name string) string) int64 {
 	if lsn := member("lsn"); lsn != "" { // PostgreSQL
 		return number(lsn, 10)
@@ -32,8 +32,8 @@ func binlogPosition(file, pos, row string) int64 {
 	return fileNumber<<48 | lowBits(number(pos, 10), 32)<<16 | atMostBits(number(row, 10), 16)
 }
 
-// sqlServerPosition packs a log sequence number such as 00000027:00000758:0005. It uses 13 bits for the virtual log file, 32 for the block,
-// 16 for the slot, and 2 for the event's serial number within one change.
+// sqlServerPosition packs a log sequence number such as 00000027:00000758:0005, with 13 bits for the virtual log file, 32 for the block, 16
+// for the slot, and 2 for the event's serial number within one change.
 func sqlServerPosition(lsn, serial string) int64 {
 	parts := strings.Split(lsn, ":")
 	if len(parts) != 3 {

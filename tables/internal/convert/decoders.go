@@ -32,7 +32,8 @@ type decoders struct {
 	inference                *infer.Inference
 	declarations             *declared.Field
 	hasRawKeys               bool
-	// keyTopics holds the original and current names of the table's topic. It is set if keys are decoded only with that topic's schemas.
+	// keyTopics holds the original and current names of the table's topic. keyTopics is set if keys are decoded only with this topic's
+	// schemas.
 	keyTopics []string
 }
 
@@ -76,7 +77,7 @@ func PlainKind(config map[string]string) datum.Kind {
 	return datum.Binary
 }
 
-// ofValue returns the decoding of a record's value.
+// ofValue returns the decoding of a record's value. A value without a schema id, or any value with the raw format, is left to ofUnframed.
 func (d *decoders) ofValue(ctx context.Context, value []byte, headers []kgo.RecordHeader) (decoding, error) {
 	if value == nil {
 		return decoding{}, nil
@@ -87,8 +88,8 @@ func (d *decoders) ofValue(ctx context.Context, value []byte, headers []kgo.Reco
 	return d.ofUnframed(ctx, value)
 }
 
-// ofUnframed returns the decoding of a value that has no schema id. It uses the schema of table.value.subject, if that is set. Otherwise
-// the table's format decides between text, bytes and JSON.
+// ofUnframed returns the decoding of a value without a schema id. The schema of table.value.subject applies, if the config is set.
+// Otherwise the table's format decides between text, bytes and JSON.
 func (d *decoders) ofUnframed(ctx context.Context, value []byte) (decoding, error) {
 	switch {
 	case d.named.subject != "":
@@ -105,7 +106,7 @@ func (d *decoders) ofUnframed(ctx context.Context, value []byte) (decoding, erro
 	return decoding{reader: observed}, nil
 }
 
-// observe passes a plain JSON value to type inference. It must be called for each value that becomes a row, before shapes.settle.
+// observe passes a plain JSON value to type inference. observe must be called for each row's value, before shapes.settle.
 func (d *decoders) observe(how decoding, value []byte) {
 	if how.reader == observed {
 		d.inference.Observe(value)

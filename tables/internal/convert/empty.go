@@ -78,7 +78,7 @@ func (s *EmptySearch) Run(ctx context.Context, skip int, pauses func() bool) (ne
 	return next, nil
 }
 
-// search reads files concurrently, and removes the columns that have values there from the candidates for dropping. If a row has a schema
+// search reads files concurrently, and removes the columns with values in the files from the candidates for dropping. If a row has a schema
 // id or name, not all columns are inferred, and no candidate remains.
 func (s *EmptySearch) search(ctx context.Context, files []iceberg.Entry) error {
 	filled := make([][]int, len(files))
@@ -96,7 +96,7 @@ func (s *EmptySearch) search(ctx context.Context, files []iceberg.Entry) error {
 }
 
 // filledIn returns the ids of the columns in which a file has values. The footer's statistics include the deleted rows of an upsert table,
-// so in a file with deleted rows filledIn scans the candidate columns.
+// so in a file with deleted rows filledIn scans the live rows of the columns still believed to be empty (s.empty).
 func (s *EmptySearch) filledIn(ctx context.Context, e *iceberg.Entry) ([]int, error) {
 	filled, err := datafile.FilledColumns(s.folder.SourceOf(ctx, &e.File))
 	if err != nil || e.Deletes == nil {

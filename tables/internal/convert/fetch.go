@@ -77,8 +77,8 @@ func (f *fetcher) fetchAll(ctx context.Context, take takeFunc) (err error) {
 }
 
 // due moves the partitions that may be fetched now to the front of pending, and returns their number. With inStep, the partitions advance
-// together by record timestamp. The slowest partition is the one whose latest timestamp is lowest, and is always due. Another partition
-// waits if it was already past that timestamp before its last response.
+// together by record timestamp. The slowest partition has the lowest latestMs (the highest timestamp read), and is always due. Another
+// partition waits if beganMs, its latestMs before the last response, was already higher.
 func (f *fetcher) due() int {
 	if !f.inStep {
 		return len(f.pending)
@@ -96,8 +96,8 @@ func (f *fetcher) due() int {
 	return len(due)
 }
 
-// fetch makes one request, and passes its records to take. It removes the partitions that are finished or have failed from pending. The
-// other requested partitions move to the back of pending, with those that returned no records first.
+// fetch makes one request, and passes the returned records to take. Finished and failed partitions are removed from pending. The other
+// requested partitions move to the back of pending: first the partitions that returned no records, and then the others.
 func (f *fetcher) fetch(ctx context.Context, take takeFunc) error {
 	count := min(f.due(), fetchPartitions)
 	requested := f.pending[:count]
@@ -135,7 +135,8 @@ func (f *fetcher) fetch(ctx context.Context, take takeFunc) error {
 	return nil
 }
 
-// nextResults returns the next results that a Share has prefetched for the partitions. Once those are used up, it fetches from the broker.
+// nextResults returns the next results that a Share has prefetched for the partitions. Once the prefetched results are used up, nextResults
+// fetches from the broker.
 func (f *fetcher) nextResults(ctx context.Context, requested []*cursor) (results, error) {
 	shared := results{}
 	for _, c := range requested {
@@ -175,8 +176,8 @@ func (f *fetcher) read(c *cursor, result *kmsg.FetchResponseTopicPartition, take
 	return kerr.ErrorForCode(result.ErrorCode), nil
 }
 
-// readBatch passes a batch's records to take, one at a time. The batch's checksum is valid, so a record that cannot be parsed now will
-// never be readable. The unreadable offsets become a single record that reports the problem, and conversion continues after them.
+// readBatch passes a batch's records to take, in order. The batch's checksum is valid, so a record that cannot be parsed now will never be
+// readable. The unreadable offsets become a single record with the problem in LeftOut, and conversion continues after them.
 func (f *fetcher) readBatch(c *cursor, batch recordbatch.Batch, take takeFunc) (err error) {
 	f.walker.MayWait = true // take may wait for the schema registry or for a core
 	unreadable := f.walker.Each(batch, c.To, func(record *recordbatch.Entry) bool {
@@ -195,7 +196,8 @@ func (f *fetcher) readBatch(c *cursor, batch recordbatch.Batch, take takeFunc) (
 	return f.pass(c, &recordbatch.Entry{Offset: first, Timestamp: batch.MaxTimestamp(), LeftOut: reason}, take)
 }
 
-// pass hands a record to take and advances the cursor. It returns errFull if the round has read enough.
+// pass hands a record to take and advances the cursor. After every checkBytes of records, pass returns errFull if the round has read
+// enough.
 func (f *fetcher) pass(c *cursor, record *recordbatch.Entry, take takeFunc) error {
 	if f.unchecked >= checkBytes {
 		f.unchecked = 0

@@ -16,14 +16,15 @@ import (
 )
 
 // A key from Kafka's LongSerializer begins with a zero byte, like a key with a schema id. For numbers of 2^24 and above, the next four
-// bytes look like a schema id. If that schema decoded the key, different numbers would become the same key.
+// bytes look like a schema id. If such a schema decoded the key, different numbers would become the same key.
 
 // HasRawKeys reports whether a table treats all keys as raw bytes.
 func HasRawKeys(config map[string]string) bool {
 	return topicconfig.TableKeyFormat.Of(config) == topicconfig.KeysRaw || topicconfig.TableFormat.Of(config) == topicconfig.FormatRaw
 }
 
-// ofKey returns the decoding of a record's key.
+// ofKey returns the decoding of a record's key. A key without a schema id is decoded only in a table with the JSON format, and only if the
+// key embeds a Kafka Connect schema.
 func (d *decoders) ofKey(ctx context.Context, key []byte, headers []kgo.RecordHeader) (decoding, error) {
 	frame, hasSchema := schemaframe.OfKey(key, headers)
 	switch {
@@ -35,8 +36,8 @@ func (d *decoders) ofKey(ctx context.Context, key []byte, headers []kgo.RecordHe
 		return decoding{}, nil
 	}
 	found, err := d.find(ctx, d.keySubject, &frame, len(key))
-	// A key from Kafka's LongSerializer can look as if it began with a schema id. So a table with keyTopics ignores a schema that is
-	// registered only for other topics. A schema id in a header is unambiguous.
+	// A key from Kafka's LongSerializer can look like a key with a schema id. So a table with keyTopics ignores a schema registered only
+	// for other topics. A schema id in a header is unambiguous.
 	if found.reader == nil || d.keyTopics == nil || frame.IsInHeader() {
 		return found, err
 	}
@@ -69,8 +70,8 @@ func (d *decoders) belongsToOtherTopics(ctx context.Context, id int, record stri
 	return isForeign, nil
 }
 
-// subjectsOf returns the subjects under which a schema is registered. It returns none if the registry rejects the request, as a registry
-// may that does not implement the route or has its own ACLs.
+// subjectsOf returns the subjects under which a schema is registered. The result is empty if the registry rejects the request, for example
+// because of an ACL or a missing route.
 func (r *Registry) subjectsOf(ctx context.Context, id int) (subjects []string, _ error) {
 	uses, err := r.client.SchemaVersionsByID(sr.WithParams(ctx, sr.ShowDeleted), id)
 	rejections := []int{http.StatusForbidden, http.StatusNotFound, http.StatusMethodNotAllowed, http.StatusNotImplemented}

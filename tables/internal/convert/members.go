@@ -23,8 +23,8 @@ type member struct {
 	end   int // the offset after the value in the text of the object
 }
 
-// splitRow returns the members of a plain JSON row, or nil if the row is invalid. As in package infer, a row that is not an object has a
-// single member named value.
+// splitRow returns the members of a plain JSON row, or nil if the row is invalid. As in package infer, a non-object row has a single member
+// named value.
 func splitRow(row []byte) (members []member) {
 	text := bytes.TrimPrefix(row, []byte("\uFEFF"))
 	d := jsontext.NewDecoder(bytes.NewBuffer(text), lenient)
@@ -92,8 +92,8 @@ func layersOf(otherFields jsontext.Value) (all layers) {
 	return all
 }
 
-// text encodes the layers as the JSON of _kafka.other_fields, with each layer nested in the previous one under _earlier. It returns nil if
-// there are no members.
+// text encodes the layers as the JSON of _kafka.other_fields, with each layer nested in the previous layer under _earlier. The result is
+// nil if there are no members.
 func (l layers) text() (text []byte) {
 	for _, members := range slices.Backward(l) {
 		if len(members) == 0 {

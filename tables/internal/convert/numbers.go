@@ -33,7 +33,7 @@ func ExactSplits(
 	}), err
 }
 
-// findLargeNumbers adds to columnIDs each column within v that has an integer that a double cannot hold exactly.
+// findLargeNumbers adds to columnIDs each column within v with an integer that a double cannot hold exactly.
 func findLargeNumbers(t *datum.Type, v *datum.Value, columnIDs *sync.Map) {
 	for i := range v.Items {
 		// The items of a list or a map repeat the type's fields.
@@ -46,7 +46,7 @@ func findLargeNumbers(t *datum.Type, v *datum.Value, columnIDs *sync.Map) {
 }
 
 // Retype copies the file of each entry to the schema joined, in which JoinNumbers has replaced a field's integer and double columns with
-// one column. Unlike Rewrite, it copies only the stored cells, and decodes no raw record value.
+// one column. Unlike Rewrite, Retype copies only the stored cells, and decodes no raw record value.
 func Retype(ctx context.Context, job *Job, entries []iceberg.Entry, joined *columns.Schema) ([]iceberg.Entry, error) {
 	files, err := loadAll(ctx, job.Folder, entries)
 	if err != nil {

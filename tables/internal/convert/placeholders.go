@@ -36,8 +36,8 @@ func isMarker(text []byte) bool {
 	return slices.ContainsFunc(markers, func(marker []byte) bool { return bytes.Equal(text, marker) })
 }
 
-// mayHavePlaceholder is a quick filter that returns true for all JSON text that contains any form of the placeholder. In an array of
-// numbers, the placeholder has one element for each byte of its text, so the filter also counts commas.
+// mayHavePlaceholder is a quick filter that returns true for all JSON text with any form of the placeholder. In an array of numbers, the
+// placeholder has one element for each byte of the marker text, so the filter also counts commas.
 func mayHavePlaceholder(text []byte) bool {
 	if at := bytes.IndexByte(text, '['); at >= 0 && bytes.Count(text[at:], []byte(",")) >= len(placeholder)-1 {
 		return true
@@ -60,8 +60,8 @@ func hasJSONPlaceholders(row []byte) bool {
 	return mayHavePlaceholder(row) && slices.ContainsFunc(splitRow(row), func(m member) bool { return isPlaceholderInJSON(m.value) })
 }
 
-// withoutPlaceholders returns a row of plain JSON with null in place of each placeholder, and the names of those members. A placeholder
-// must not reach the inference, because its type can differ from the type of the value that it represents.
+// withoutPlaceholders returns a row of plain JSON with null in place of each placeholder, and the names of the affected members. A
+// placeholder must not reach the inference, because the placeholder's type can differ from the type of the real value.
 func withoutPlaceholders(row []byte) (_ []byte, missing []string) {
 	row = replacePlaceholders(row, func(name string) []byte {
 		missing = append(missing, name)
@@ -93,7 +93,8 @@ func replacePlaceholders(row []byte, valueOf func(name string) []byte) []byte {
 }
 
 // isPlaceholder reports whether a decoded value is Debezium's placeholder for an unchanged TOAST value. The placeholder is a fixed marker
-// text. In a list it is the only element, or has one element for each byte of the marker. In a map it is the key of the only entry.
+// text. A list has the marker as the only element, or has one element for each byte of the marker. A map has the marker as the key of the
+// only entry.
 func isPlaceholder(t *datum.Type, v *datum.Value) bool {
 	switch {
 	case !v.Present:
@@ -126,9 +127,9 @@ func isPlaceholderInJSON(value jsontext.Value) bool {
 	return isPlaceholderDocument(value)
 }
 
-// isPlaceholderDocument reports whether JSON text is Debezium's placeholder, which is a fixed marker text. The JSON may be that string, an
-// object with the marker as its only key, an array with the marker as its only element, or an array with one element for each byte of the
-// marker.
+// isPlaceholderDocument reports whether JSON text is Debezium's placeholder, which is a fixed marker text. The JSON may be the marker as a
+// string, an object with the marker as the only key, an array with the marker as the only element, or an array with one element for each
+// byte of the marker.
 func isPlaceholderDocument(text jsontext.Value) bool {
 	if len(text) > maxPlaceholderBytes {
 		return false
@@ -156,7 +157,8 @@ func isPlaceholderDocument(text jsontext.Value) bool {
 }
 
 // isByte reports whether an array element represents byte c of the placeholder's text. Debezium sends one element for each byte in an array
-// of numbers or times. Package connect has already converted the element, so a timestamp is in microseconds.
+// of numbers or times. Package connect has already converted the element, so a timestamp is in microseconds. Before conversion, the byte
+// counted milliseconds, microseconds or nanoseconds.
 func isByte(t *datum.Type, v *datum.Value, c byte) bool {
 	switch t.Kind {
 	case datum.Date:

@@ -31,7 +31,7 @@ type Result struct {
 	truncation    *iceberg.Moment
 }
 
-// NeedsSnapshot reports whether the round needs a new snapshot. It is false if the round only advances the table's offsets.
+// NeedsSnapshot reports whether the round needs a new snapshot. A round that only advances the table's offsets needs none.
 func (r *Result) NeedsSnapshot(base *iceberg.Table) bool {
 	changesRows := len(r.Entries) > 0 || r.deletes
 	changesState := r.truncation != nil || !reflect.DeepEqual(r.Ledger, base.Missed)

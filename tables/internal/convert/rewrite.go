@@ -16,7 +16,7 @@ import (
 )
 
 // BeginRewrite returns the schema with which a rewrite of the job's table begins, which has both the old columns and their replacements.
-// From feature level 11, it first searches the files for empty columns, and for decimals with more than 38 digits.
+// From feature level 11, BeginRewrite first searches the files for empty columns, and for decimals with more than 38 digits.
 func BeginRewrite(ctx context.Context, job *Job) (*columns.Schema, error) {
 	schema := job.Schema
 	plan := columns.Plan{
@@ -49,8 +49,9 @@ func BeginRewrite(ctx context.Context, job *Job) (*columns.Schema, error) {
 	return schema.BeginRewrite(plan), nil
 }
 
-// Rewrite rewrites the file of each entry in a schema that BeginRewrite has returned. Rows that still have their raw record value are
-// decoded again. If areLast is set, no other files remain, and the result's schema omits the columns that the rewrite has replaced.
+// Rewrite rewrites the file of each entry in job.Schema, which must come from BeginRewrite. A row that has kept the raw record value,
+// because of an error or a missing schema, is decoded with the current configs. If areLast is set, no other files remain, and the result's
+// schema omits the columns that the rewrite has replaced.
 func Rewrite(ctx context.Context, job *Job, entries []iceberg.Entry, areLast bool) (*Result, error) {
 	// Decode without the columns that declared columns replace, so that numbers reach the declared columns with all digits.
 	decoding := *job
@@ -126,7 +127,7 @@ type storedFile struct {
 	redecoding []redecoding // one for each live row; empty if no row is decoded again
 }
 
-// load downloads a data file, and determines which of its rows are not deleted.
+// load downloads a data file, and determines which rows are not deleted.
 func (f *storedFile) load(ctx context.Context, folder *iceberg.Folder, e *iceberg.Entry) error {
 	f.DataFile = &e.File
 	f.inherited = e.Lineage()
@@ -164,8 +165,8 @@ func (w *rewriter) replace(ctx context.Context, f *storedFile, layout *datafile.
 	return w.Folder.WriteDataFile(ctx, w.Origin.DataPath(f.Partition.Day, n), f.Partition.Day, file)
 }
 
-// lineageCopier returns a function that copies a stored row's lineage, which includes its Iceberg v3 row id, to a row group. The function
-// does nothing in a table of an earlier format version.
+// lineageCopier returns a function that copies a stored row's lineage (the Iceberg v3 row id and sequence number) to a row group. The
+// function does nothing in a table of an earlier format version.
 func (w *rewriter) lineageCopier(f *storedFile) (func(position int64, to *datafile.RowGroup) error, error) {
 	if !w.Base.HasLineage() {
 		return func(int64, *datafile.RowGroup) error { return nil }, nil
@@ -178,8 +179,8 @@ func (w *rewriter) lineageCopier(f *storedFile) (func(position int64, to *datafi
 	}, f.damage(err)
 }
 
-// copyRows copies a stored file's live rows to a new file. It keeps the row group boundaries, so that the row groups need no more memory
-// than before.
+// copyRows copies a stored file's live rows to a new file. The row group boundaries are kept, so that the row groups need no more memory
+// than before. f.redecoding marks the rows whose raw record value is decoded into columns during the copy.
 func (w *rewriter) copyRows(ctx context.Context, f *storedFile, to *datafile.File) error {
 	reader, err := f.open(w.Schema.Root)
 	if err != nil {

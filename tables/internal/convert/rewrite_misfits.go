@@ -14,9 +14,9 @@ import (
 	"github.com/cpnode/cpnode/tables/internal/missed"
 )
 
-// A misfit is a value that does not fit its declared type, and is therefore kept in _kafka.other_fields. A rewrite takes the misfits from
-// there and converts them again, so that correcting a declaration also repairs the earlier rows. The same applies to a number that an
-// undeclared column has rounded.
+// A misfit is a value that does not fit the declared type, and is therefore kept in _kafka.other_fields. A rewrite takes the misfits from
+// there and converts them again, so that correcting a declaration also repairs the earlier rows. The same applies to a number rounded by an
+// undeclared column.
 
 // maxMisfitTypes limits the row types that are cached for one file.
 const maxMisfitTypes = 256
@@ -34,8 +34,8 @@ func newMisfits(schema *columns.Schema, stored *datum.Type) *misfits {
 	return &misfits{stored, schema.Convertible(stored), map[string]*datum.Type{}}
 }
 
-// restore moves a stored row's misfits from _kafka.other_fields back to their fields as JSON text, so that they can be converted again. It
-// removes their messages from _kafka.error, and returns the row's type with those fields changed to JSON.
+// restore moves a stored row's misfits from _kafka.other_fields back to their fields as JSON text, so that they can be converted again.
+// restore removes their messages from _kafka.error, and returns the row's type with the restored fields changed to JSON.
 func (m *misfits) restore(row *datum.Value) *datum.Type {
 	kafka := row.Items[columns.Kafka].Items
 	if len(m.convertible) == 0 || !kafka[columns.OtherFields].Present {
@@ -98,8 +98,8 @@ func (r *restoration) takeFromRow(row *datum.Value, text jsontext.Value) jsontex
 	return slices.Concat(rest[:len(rest)-1], []byte(`,"`+missed.EarlierMember+`":`), earlier, []byte("}"))
 }
 
-// takeMembers calls take for each member of a _kafka.other_fields object that matches a field of struct v. It returns the JSON of the
-// remaining members, or nil. prefix is the path of v, including the final dot.
+// takeMembers restores the fields of struct v from the matching members of a _kafka.other_fields object (see take). The result is the JSON
+// of the remaining members, or nil. prefix is the path of v, including the final dot.
 func (r *restoration) takeMembers(prefix string, fields []datum.Field, v *datum.Value, members map[string]jsontext.Value) jsontext.Value {
 	for _, name := range slices.Sorted(maps.Keys(members)) {
 		if at := fieldNamed(fields, name); at >= 0 {
@@ -114,8 +114,8 @@ func (r *restoration) takeMembers(prefix string, fields []datum.Field, v *datum.
 	return rest
 }
 
-// fieldNamed returns the position of the stored field that a member of _kafka.other_fields belongs to, or -1. It prefers the exact name,
-// then an alias, and then another spelling.
+// fieldNamed returns the position of the stored field that a member of _kafka.other_fields belongs to, or -1. The exact name wins, then an
+// alias, and then another spelling.
 func fieldNamed(fields []datum.Field, name string) int {
 	key := declared.SpellingKey(name)
 	for _, isNamed := range []func(datum.Field) bool{
@@ -130,18 +130,19 @@ func fieldNamed(fields []datum.Field, name string) int {
 	return -1
 }
 
-// wasRounded reports whether text is the original of a number that an undeclared column has rounded. In that case, _kafka.error has a
-// message under the field's own name that is not about a misfit.
+// wasRounded reports whether text is the original of a number rounded by an undeclared column. If so, _kafka.error has a message under the
+// field's own name, other than a misfit message.
 func (r *restoration) wasRounded(f *datum.Field, text jsontext.Value) bool {
 	isNumber := text.Kind() == '0' || text.Kind() == '"' // a decimal is in quotes
 	isOwn := func(name string) bool { return name == f.Name }
 	return isNumber && f.Type.Kind != datum.List && len(missed.Losses(missed.WithoutMisfits(r.failure), isOwn)) > 0
 }
 
-// take restores value v from its text in _kafka.other_fields, and returns the part of the text that remains, or nil. If the column has a
-// value too, the text replaces that value only if the value is a rounded form of the text. Any other text is a leftover, such as the
-// members that had no column.
+// take restores value v from the text in _kafka.other_fields, and returns the remaining text, or nil. If the column has a value too, the
+// text replaces the value only if the value is a rounded form of the text. Any other text is a leftover, such as the members without a
+// column. take only records the replacement in r.originals, and replaceValues applies it.
 func (r *restoration) take(path string, f *datum.Field, v *datum.Value, text jsontext.Value) jsontext.Value {
+	// r.inexact lists the fields that the row's _kafka.error reports as misfits.
 	isRounded := slices.Contains(r.inexact, declared.SpellingKey(path)) && (text.Kind() != '{' || f.Type.Kind == datum.List)
 	switch {
 	case text.Kind() == 'n':
@@ -168,8 +169,8 @@ func (r *restoration) take(path string, f *datum.Field, v *datum.Value, text jso
 	return text
 }
 
-// takeElements calls take for each element of list v, with the matching element of the JSON array text. It returns what remains of the
-// array, or nil. An array of another length is returned unchanged.
+// takeElements restores each element of list v from the matching element of text, a JSON array from _kafka.other_fields. The result is what
+// remains of the array, or nil. An array of another length is returned unchanged.
 func (r *restoration) takeElements(path string, element *datum.Field, v *datum.Value, text jsontext.Value) jsontext.Value {
 	var elements []jsontext.Value
 	if err := json.Unmarshal(text, &elements); err != nil || len(elements) != len(v.Items) {
@@ -185,8 +186,8 @@ func (r *restoration) takeElements(path string, element *datum.Field, v *datum.V
 	return rest
 }
 
-// replaceValues converts the values of the restored columns to JSON text, in all elements of any enclosing lists. A value with an original
-// gets the original's text.
+// replaceValues converts the values of the restored columns to JSON text, in all elements of any enclosing lists. A value whose original
+// was found in _kafka.other_fields gets the original's text. The declared column then converts the text.
 func (r *restoration) replaceValues(t *datum.Type, v *datum.Value) {
 	for i := range v.Items {
 		// The items of a list or a map repeat the type's fields.

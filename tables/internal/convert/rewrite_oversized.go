@@ -12,8 +12,8 @@ import (
 )
 
 // Release 0.6.0 gave MySQL's DECIMAL(65,30) the same column as a true decimal(38, 30), and did not record the declared precision. Only the
-// DECIMAL(65,30) needs a smaller scale. A row with a value that was too large for the column keeps its record in _kafka.value, and that
-// record's schema reveals the precision.
+// DECIMAL(65,30) needs a smaller scale. A row with a value too large for the column keeps the record in _kafka.value, and the record's
+// schema reveals the precision.
 
 // maxOversizedRecords bounds the records that the search decodes.
 const maxOversizedRecords = 1000
@@ -21,7 +21,8 @@ const maxOversizedRecords = 1000
 var errSearchDone = errors.New("the search has read enough")
 
 // findOversized returns, by column id, whether a decimal column's record schema declares more than Iceberg's 38 digits. Release 0.6.0 did
-// not record that precision, but a row with an error keeps its raw record in _kafka.value. findOversized looks up those records' schemas.
+// not record the precision, but a row with an error keeps the raw record in _kafka.value. findOversized looks up the schemas of such
+// records.
 func findOversized(ctx context.Context, job *Job) (map[int]bool, error) {
 	schema := job.Schema
 	isUnknown := func(c *columns.Column) bool { return schema.MayBeOversized(c) && !c.IsOversized }
@@ -39,7 +40,8 @@ func findOversized(ctx context.Context, job *Job) (map[int]bool, error) {
 	return oversized, err
 }
 
-// typesOfFailedRows returns the value types of the records that are kept in _kafka.value. It examines at most maxOversizedRecords records.
+// typesOfFailedRows returns the value types of the records kept in _kafka.value after an error, from at most maxOversizedRecords records.
+// For a Debezium envelope in an upsert table, the type is the type of the "after" row.
 func typesOfFailedRows(ctx context.Context, job *Job) (map[*datum.Type]bool, error) {
 	d := newDecoders(job)
 	rawID := job.Schema.Root.Children[columns.Kafka].Children[columns.RawValue].ID

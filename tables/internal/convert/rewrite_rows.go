@@ -12,8 +12,8 @@ import (
 	"github.com/cpnode/cpnode/tables/internal/columns"
 )
 
-// A rewrite decodes a row again if the row still has its whole record value: in a retired column, or in _kafka.value because of an error.
-// A retired column holds whole values without a schema, as text or bytes, which the table's configs now decode into columns.
+// A rewrite decodes a row again if the row still has the whole record value: in a retired column, or in _kafka.value because of an error. A
+// retired column holds whole values without a schema, as text or bytes, which the table's configs now decode into columns.
 
 // redecoding describes how to decode a stored row again. The zero value means that the row is copied without decoding.
 type redecoding struct {
@@ -33,9 +33,9 @@ func (w *rewriter) retiredOf(stored *datum.Type) (positions []int) {
 	return positions
 }
 
-// wholeValue returns a copy of a stored row's original record value, or nil if the row no longer has that value. The value is in
-// _kafka.value, or in one of the columns at the indexes retired, which hold undecoded values. A row with a value in any other column was
-// already decoded.
+// wholeValue returns a copy of a stored row's original record value, or nil if the row no longer has the value. The value is in
+// _kafka.value, or in a column for whole values without a schema. retired has the indexes of such columns. A row with a value in any other
+// column was already decoded.
 func wholeValue(stored *datum.Value, retired []int) (value []byte) {
 	if raw := stored.Items[columns.Kafka].Items[columns.RawValue]; raw.Present {
 		return append([]byte{}, raw.Bytes...)
@@ -59,8 +59,8 @@ func storedHeaders(stored *datum.Value) (headers []kgo.RecordHeader) {
 	return headers
 }
 
-// findShapes finds the rows of a file that still have their raw record value, which the rewrite decodes into columns. It stores their
-// shapes in f.redecoding.
+// findShapes finds the rows of a file with a raw record value, which the rewrite decodes into columns. The rows' shapes are stored in
+// f.redecoding.
 func (w *rewriter) findShapes(ctx context.Context, f *storedFile) error {
 	reader, err := f.open(w.Schema.Root)
 	// An upsert table decodes only plain JSON again (see isJSONRow), and only a table with the JSON format has type inference.
@@ -87,8 +87,9 @@ func (w *rewriter) findShapes(ctx context.Context, f *storedFile) error {
 	return err
 }
 
-// redecodingOf returns how to decode the raw record value that a stored row has kept, and passes plain JSON to type inference. It returns
-// the zero redecoding, which copies the row unchanged, if the row has no raw value or its _kafka.value still cannot be decoded.
+// redecodingOf returns how to decode the raw record value that a stored row has kept, and passes plain JSON to type inference. The result
+// is the zero redecoding, which copies the row unchanged, if the row has no raw value or _kafka.value still cannot be decoded. retired has
+// the indexes of the columns for whole values without a schema.
 func (w *rewriter) redecodingOf(ctx context.Context, stored *datum.Value, retired []int, a *datum.Arena) (_ redecoding, err error) {
 	value := wholeValue(stored, retired)
 	hasRaw := stored.Items[columns.Kafka].Items[columns.RawValue].Present
@@ -101,6 +102,7 @@ func (w *rewriter) redecodingOf(ctx context.Context, stored *datum.Value, retire
 	default:
 		d, err = w.ofUnframed(ctx, value)
 	}
+	// An upsert table decodes only plain JSON rows again, because any other raw value may be a whole Debezium envelope.
 	if w.Schema.IsKeyed && !isJSONRow(stored, d) {
 		return redecoding{}, ignoringFull(err)
 	}
@@ -114,8 +116,8 @@ func (w *rewriter) redecodingOf(ctx context.Context, stored *datum.Value, retire
 	return redecoding{w.shapes.of(nil, d.reader), int32(d.from), int32(d.schemaID)}, err
 }
 
-// isJSONRow reports whether _kafka.value holds an upsert table's row as plain JSON. That is the case if the error is about single fields.
-// After any other error, the raw value may be a whole Debezium envelope, which must not be decoded as a row.
+// isJSONRow reports whether _kafka.value holds an upsert table's row as plain JSON. The row is plain JSON only if the error is about single
+// fields. After any other error, the raw value may be a whole Debezium envelope, which must not be decoded as a row.
 func isJSONRow(stored *datum.Value, d decoding) bool {
 	isAboutFields := bytes.HasPrefix(stored.Items[columns.Kafka].Items[columns.Error].Bytes, []byte("the field "))
 	return d.reader == observed && isAboutFields
@@ -147,7 +149,7 @@ type rowCopier struct {
 	inheritance *inheritance
 }
 
-// add writes one stored row to the new row group. If how has a shape, add decodes the row's raw record value into columns. Otherwise it
+// add writes one stored row to the new row group. If how has a shape, add decodes the row's raw record value into columns. Otherwise add
 // copies the row, and restores the row's misfits.
 func (c *rowCopier) add(stored *datum.Value, how redecoding) error {
 	if hasError(stored) {
@@ -177,8 +179,8 @@ func (c *rowCopier) add(stored *datum.Value, how redecoding) error {
 	return c.endRow(&v)
 }
 
-// addInheritor decodes a stored row's raw JSON value that has placeholders. The fields with placeholders keep the values that the stored
-// row has. If the decoded row is too large, the stored row is written instead.
+// addInheritor decodes a stored row's raw JSON value that has placeholders. The fields with placeholders keep the stored row's values. If
+// the decoded row is too large, the stored row is written instead.
 func (c *rowCopier) addInheritor(stored *datum.Value, r *row) error {
 	earlier := &typedRow{value: datum.Nested(slices.Clone(stored.Items))}
 	earlier.value.Items[columns.Kafka].Items = slices.Clone(stored.Items[columns.Kafka].Items) // redecode modifies the stored items
@@ -220,6 +222,7 @@ func (r *row) redecode(stored *datum.Value, a *datum.Arena) datum.Value {
 	fields := a.Values(len(r.shape.typ.Fields))
 	copy(fields, stored.Items[:columns.Builtins])
 	kafka := fields[columns.Kafka].Items
+	// Clear _kafka.value, _kafka.error and _kafka.other_fields, which describe the earlier, failed decoding.
 	if kafka[columns.RawValue].Present {
 		clear(kafka[columns.RawValue : columns.OtherFields+1])
 	}

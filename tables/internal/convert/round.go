@@ -2,24 +2,27 @@
 //
 // The package uses these terms:
 //
-//   - A round is one conversion, and results in one commit. It reads from the table's offsets until it reaches the end offsets from when it
-//     started, or fills a file. A round keeps no state for the next round, so any broker can run the next round.
-//   - A shape is the row type for one combination of key schema and value schema.
-//   - Plain JSON is a JSON value without a schema, whose types package infer determines.
+//   - A round is one conversion, and results in one commit. A round reads from the table's offsets up to the end offsets at the round's
+//     start, or until a file is full. A round keeps no state for the next round, so any broker can run the next round.
+//   - A shape is the row type for one combination of key schema and value schema. A decoding is the reader for one key or value, and a
+//     cursor is a round's position in one partition: To is the next offset to read, and end is the limit.
+//   - Plain JSON is a JSON value without a schema, whose types package infer determines. Until a row is written, the reader named observed
+//     stands in for the inferred reader.
 //   - An upsert table keeps only the latest row for each key, as needed for change data capture (CDC).
 //     Such a table is also called keyed. Its records are often Debezium change events, whose envelope holds the row in "after".
-//   - A placeholder is what Debezium sends instead of a large PostgreSQL value (TOAST) that an update did not change. The new row
-//     inherits that field from the key's earlier row.
+//   - A placeholder is what Debezium sends instead of a large PostgreSQL value (TOAST) that an update did not change. The new row inherits
+//     the field from the key's earlier row.
 //   - A moment is a record's place in the order of the whole topic: by offset within a partition, and otherwise by record timestamp and
 //     then by source position, which is the position in the source database's log.
 //   - A missed row is a missing or incomplete row. The ledger counts a table's missed rows (see package missed).
 //   - The struct column _kafka holds a record's metadata. _kafka.value keeps a raw value that the columns cannot hold, _kafka.error gives
 //     the reason, and _kafka.other_fields keeps the values without a column as JSON.
-//   - A misfit is a value that does not fit the type declared in table.column.types. It is kept in _kafka.other_fields.
+//   - A misfit is a value that does not fit the type declared in table.column.types. A misfit is kept in _kafka.other_fields.
 //   - Spellings are field names that differ only in case or word separators, such as userId and user_id.
 //   - A rewrite copies a table's files to a new schema. An erasure removes the rows with given keys or values, as for a GDPR request.
-//   - A Share holds a table's record batches that were prefetched together with other tables' batches.
-//   - A sink turns a round's rows into files: days for an append table, and upserts for an upsert table.
+//   - A Share holds a table's record batches, prefetched together with other tables' batches.
+//   - A sink turns a round's rows into files: days for an append table, and upserts for an upsert table. The methods of upserts identify a
+//     record by its index i in rows and changes. A change is the record's effect on the key's row.
 //   - HasLevel11 and HasLevel12 report the cluster's feature level. A legacy table keeps the conversion rules of release 0.5.0.
 package convert
 
@@ -93,8 +96,8 @@ type sink interface {
 	finish(context.Context, *Result) error
 }
 
-// Run runs one round. If a record must wait for a pending erasure (see errAwaitsErasure), Run repeats the round with only the records that
-// the erasure covers.
+// Run runs one round. A record newer than a pending erasure must wait if the record inherits a field, because the field could hold a value
+// to be erased. If there is such a record, Run repeats the round with only the records that the erasure covers.
 func Run(ctx context.Context, job *Job) (*Result, error) {
 	result, err := run(ctx, job, job.Share.cursorsOf(job.Table, job.Table.Partitions))
 	if errors.Is(err, errAwaitsErasure) {
@@ -104,7 +107,7 @@ func Run(ctx context.Context, job *Job) (*Result, error) {
 }
 
 // run reads the cursors' records from the local broker, and writes the round's files. An upsert table also aligns the partitions by record
-// timestamp, and rereads applied records, so that a key with records in several partitions gets its newest row.
+// timestamp, and rereads applied records, so that a key with records in several partitions gets the newest row.
 func run(ctx context.Context, job *Job, cursors []*cursor) (*Result, error) {
 	conn, err := job.Dial()
 	if err != nil {
@@ -149,7 +152,7 @@ func (r *round) finish(ctx context.Context, result *Result) error {
 	if r.HasLevel11 {
 		result.Ledger.Written.Add(result.Missed.Now)
 	}
-	// A running rewrite recounts the missed rows, but does not read the files that are added meanwhile.
+	// A running rewrite recounts the missed rows, but does not read the files added meanwhile.
 	if r.HasLevel11 && r.Base.IsRewriting() {
 		result.Ledger.Recount.Add(result.Missed.Lasting)
 	}
@@ -165,7 +168,7 @@ func newRound(job *Job) *round {
 	return &round{job, d, s, &days{Job: job, decoders: d, shapes: s, byDay: map[iceberg.Day]*day{}}}
 }
 
-// cursorsOf returns a cursor for each partition that has new records. The partitions that have waited longest come first.
+// cursorsOf returns a cursor for each partition that has new records. The longest-waiting partitions come first.
 func cursorsOf(topic store.TopicID, partitions []ops.TablePartition) (cursors []*cursor) {
 	byAge := func(a, b ops.TablePartition) int { return cmp.Compare(a.PendingSince, b.PendingSince) }
 	for _, p := range slices.SortedFunc(slices.Values(partitions), byAge) {
@@ -177,7 +180,7 @@ func cursorsOf(topic store.TopicID, partitions []ops.TablePartition) (cursors []
 	return cursors
 }
 
-// rangesOf returns the offset ranges that the cursors have read, sorted by partition. It omits empty ranges.
+// rangesOf returns the offset ranges that the cursors have read, sorted by partition, without empty ranges.
 func rangesOf(cursors []*cursor) (ranges []ops.TableRange) {
 	for _, c := range cursors {
 		if c.To > c.From {
@@ -217,13 +220,13 @@ func (r *round) take(ctx context.Context, c *cursor, record *recordbatch.Entry) 
 	return err
 }
 
-// timestampOf returns a record's timestamp in milliseconds. It returns the append time instead if the timestamp is missing or is too large
-// for query engines.
+// timestampOf returns a record's timestamp in milliseconds. The batch's append time is used instead if the timestamp is missing or is too
+// large for query engines.
 func (r *round) timestampOf(ctx context.Context, c *cursor, record *recordbatch.Entry) (int64, error) {
 	if ms := record.Timestamp; ms > 0 && ms <= datum.MaxMicros/1000 {
 		return ms, nil
 	}
-	// The cursor caches the append time of the batch that was last looked up.
+	// The cursor caches the append time of the last batch looked up.
 	if record.Offset < c.appendedBelow {
 		return c.appendedAt, nil
 	}

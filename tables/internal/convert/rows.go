@@ -39,7 +39,7 @@ type buffer struct {
 	spare []byte
 }
 
-// add appends a row with copies of its key, value and headers, and returns the row's approximate size in memory.
+// add appends a row with copies of the key, value and headers, and returns the row's approximate size in memory.
 func (b *buffer) add(r row) (size int64) {
 	size = int64(rowBytes + len(r.key) + len(r.value) + len(r.reason) + len(r.leftOut))
 	r.key = b.keep(r.key)
@@ -97,6 +97,7 @@ func (e *encoder) encode(rows []row) (err error) {
 		e.setBudget(&r)
 		before := e.arena.Count
 		v := r.decode(&e.arena)
+		// The last argument of Add is the number of values in the row. Add reports false if the row is too large.
 		if !e.group.Add(r.shape.typ, &v, e.arena.Count-before) {
 			r.fallBackToRaw(errColumns)
 			v = r.decode(&e.arena)
@@ -107,7 +108,7 @@ func (e *encoder) encode(rows []row) (err error) {
 	return err
 }
 
-// endRow must be called after each row is added to the row group. It counts rows with errors, and flushes the row group when needed.
+// endRow must be called after each row is added to the row group. endRow counts rows with errors, and flushes the row group when needed.
 func (e *encoder) endRow(added *datum.Value) error {
 	const maxValues, yieldRows = 64 << 10, 256
 	if hasError(added) {
@@ -153,7 +154,7 @@ func (r *row) decode(a *datum.Arena) datum.Value {
 	kafka[columns.Key] = nullable(r.key)
 	kafka[columns.Headers] = headersOf(r.headers, a)
 	if r.shape.key != nil {
-		// A key that fails to decode is not an error: its bytes are stored anyway, and a plain number may look like a schema id.
+		// An undecodable key is not an error: the key's bytes are stored anyway, and a plain number may look like a schema id.
 		if key, err := a.Read(r.shape.key, r.key[r.keyFrom:]); err == nil {
 			kafka[len(kafka)-1] = key
 		}
@@ -162,8 +163,8 @@ func (r *row) decode(a *datum.Arena) datum.Value {
 	if !r.shape.isLegacy {
 		kafka[columns.SchemaID] = datum.Value{Present: r.schemaID != 0, Int: int64(r.schemaID)}
 		kafka[columns.Tombstone] = datum.Bool(r.isTombstone)
-		// An undecodable row gets no schema name. As the round's first record with its schema, it would have no reader and so no name, and
-		// the result must not depend on that order.
+		// An undecodable row never gets a schema name. A schema has no reader, and so no name, until one record has decoded, and the result
+		// must not depend on the order of the records.
 		if isDecoded {
 			kafka[columns.SchemaName] = r.shape.name
 		}
@@ -172,7 +173,7 @@ func (r *row) decode(a *datum.Arena) datum.Value {
 }
 
 // decodeInto decodes the record's value into a row whose _timestamp and _kafka are already set. If the columns cannot hold the whole value,
-// it sets _kafka.value and _kafka.error.
+// decodeInto sets _kafka.value and _kafka.error.
 func (r *row) decodeInto(fields []datum.Value, a *datum.Arena) (isDecoded bool) {
 	isDecoded, reason := r.decodeValue(fields[columns.Builtins:], a)
 	if r.leftOut != "" {

@@ -33,7 +33,7 @@ func NewRegistry(client *serde.Client, own Plane) *Registry {
 	return &Registry{client: client, own: own, parsed: map[schemaKey]*format.Schema{}, ownKeys: map[schemaKey]bool{}}
 }
 
-// schemaKey identifies a schema. It includes the subject, because each context of a registry has its own ids.
+// schemaKey identifies a schema. The key includes the subject, because each context of a registry has its own ids.
 type schemaKey struct {
 	subject string
 	id      int
@@ -77,8 +77,8 @@ const (
 	maxLookups = 4096
 )
 
-// lookups finds and caches the readers of one round. All records of a round were written before the round began, so a schema that is not
-// found was also unknown when the record was written. Such a negative result must not outlive the round.
+// lookups finds and caches the readers of one round. All records of a round were written before the round began, so a missing schema was
+// also unknown when the record was written. Such a negative result must not outlive the round.
 type lookups struct {
 	registry *Registry
 	schemas  map[schemaKey]lookup
@@ -112,8 +112,8 @@ type readerKey struct {
 	fromJSON bool
 }
 
-// find returns the decoding of a key or value that has a schema id. size is the length of the key or value. An unusable schema only sets
-// the decoding's reason. find returns an error if the registry is unavailable, or errFull.
+// find returns the decoding of a key or value with a schema id. size is the length of the key or value. An unusable schema only sets the
+// decoding's reason. find returns an error if the registry is unavailable, or errFull if the round has looked up too many schemas.
 func (l *lookups) find(ctx context.Context, subject string, frame *schemaframe.Frame, size int) (decoding, error) {
 	key := schemaKey{subject, frame.ID, frame.GUID}
 	found, err := l.schema(ctx, key)
@@ -131,7 +131,8 @@ func (l *lookups) find(ctx context.Context, subject string, frame *schemaframe.F
 	return decoding{reader: reader, from: size - len(record), schemaID: frame.ID}, nil
 }
 
-// schema looks up a schema in the round's cache, then in the Registry's cache, and then in the schema registry.
+// schema looks up a schema in the round's cache, then in the Registry's cache, and then in the schema registry. An unusable schema is not
+// an error, and only sets the result's reason. errFull means that the round has looked up too many schemas.
 func (l *lookups) schema(ctx context.Context, key schemaKey) (found lookup, err error) {
 	found, known := l.schemas[key]
 	switch {
@@ -162,8 +163,8 @@ func (l *lookups) schema(ctx context.Context, key schemaKey) (found lookup, err 
 	return found, nil
 }
 
-// fetch fetches a schema from the registry. It returns serde.ErrUnusable only if retrying later would not help. While the built-in
-// registry's topic is in the trash, an undelete may still restore the schema, so fetch returns a different error.
+// fetch fetches a schema from the registry. fetch returns serde.ErrUnusable only if retrying later would not help. While the built-in
+// registry's topic is deleted but still in the trash, an undelete may still restore the schema, so fetch returns a different error.
 func (l *lookups) fetch(ctx context.Context, key schemaKey) (*format.Schema, error) {
 	if !l.hasChecked {
 		l.inTrash = l.registry.checkTrash(ctx)
@@ -176,7 +177,8 @@ func (l *lookups) fetch(ctx context.Context, key schemaKey) (*format.Schema, err
 	return schema, err
 }
 
-// confirmMisses returns an error if the round's lookups may have failed because the registry's topic was deleted during the round.
+// confirmMisses returns an error if the round's lookups may have failed because the registry's topic was deleted during the round. Such a
+// round must not be committed, because an undelete may restore the schemas.
 func (l *lookups) confirmMisses(ctx context.Context) error {
 	if l.misses == 0 {
 		return nil
@@ -187,7 +189,7 @@ func (l *lookups) confirmMisses(ctx context.Context) error {
 	return nil
 }
 
-// list loads the ids of all schemas in the registry into l.listed, once per round. It includes soft-deleted schemas.
+// list loads the ids of all schemas in the registry into l.listed, once per round, including soft-deleted schemas.
 func (l *lookups) list(ctx context.Context) error {
 	if l.listed != nil {
 		return nil
@@ -204,7 +206,7 @@ func (l *lookups) list(ctx context.Context) error {
 }
 
 // reader returns the cached or new reader for a schema. message holds the Protobuf message indexes. A new reader is cached, and returned
-// without an error, only if it can decode record, so that bytes that merely look like a schema id add no columns.
+// without an error, only if the reader can decode record, so that bytes that merely look like a schema id add no columns.
 func (l *lookups) reader(key readerKey, record []byte, message []int) (datum.Reader, error) {
 	var position []byte
 	for _, index := range message {
@@ -225,7 +227,7 @@ func (l *lookups) reader(key readerKey, record []byte, message []int) (datum.Rea
 }
 
 // newReader creates a reader for a schema, given a sample record and the Protobuf message indexes. The reader converts Kafka Connect's
-// logical types if l.knowsConnect is set. With key.fromJSON, the reader takes JSON, and first encodes it with the schema.
+// logical types if l.knowsConnect is set. With key.fromJSON, the reader takes JSON, and first encodes the JSON with the schema.
 func (l *lookups) newReader(key readerKey, sample []byte, message []int) (reader datum.Reader, err error) {
 	if key.fromJSON {
 		sample, err = key.schema.Encode(sample, message)

@@ -14,7 +14,7 @@ import (
 	"github.com/cpnode/cpnode/registry/serde"
 )
 
-// namedSchema is the latest schema of the subject in table.value.subject, which decodes the values that have no schema id.
+// namedSchema is the latest schema of the subject in table.value.subject, which decodes the values without a schema id.
 type namedSchema struct {
 	subject, messageName string
 
@@ -23,8 +23,8 @@ type namedSchema struct {
 	message []int
 }
 
-// decodingOf returns the decoding of a value without a schema id. It returns an error while the subject has no usable schema. The table
-// then waits, because the config may be wrong.
+// decodingOf returns the decoding of a value without a schema id. decodingOf returns an error while the subject has no usable schema. The
+// table then waits, because the config may be wrong.
 func (n *namedSchema) decodingOf(ctx context.Context, l *lookups, value []byte) (decoding, error) {
 	if n.schema == nil {
 		if err := n.load(ctx, l); err != nil {
@@ -61,9 +61,9 @@ func (n *namedSchema) load(ctx context.Context, l *lookups) error {
 	return nil
 }
 
-// isForeignJSON reports whether a value is JSON that must be decoded with an Avro or Protobuf schema. With Avro that is always assumed,
+// isForeignJSON reports whether a value is JSON that must be decoded with an Avro or Protobuf schema. With Avro, JSON is always assumed,
 // because Avro's binary encoding cannot be read safely without a schema id. With Protobuf, a leading brace means JSON, because in the
-// binary encoding that byte would begin a group, which is obsolete.
+// binary encoding the brace's byte would begin a group, which is obsolete.
 func (n *namedSchema) isForeignJSON(value []byte) bool {
 	if n.schema.Type() == format.Protobuf {
 		return bytes.HasPrefix(value, []byte("{"))
@@ -91,7 +91,7 @@ func (t *transcoder) Read(text []byte, a *datum.Arena) (datum.Value, error) {
 	return t.Reader.Read(record, a)
 }
 
-// typesOf returns the types of the latest versions of a subject, oldest first. For a Protobuf schema, it uses the first message.
+// typesOf returns the types of the latest versions of a subject, oldest first. A Protobuf schema contributes the type of the first message.
 func (l *lookups) typesOf(ctx context.Context, subject string) (types []*datum.Type, _ error) {
 	const maxVersions = 100
 	ctx = sr.WithParams(ctx, sr.ShowDeleted)

@@ -9,8 +9,8 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// checkTrash returns an error while the topic of the cluster's built-in registry is in the trash, because its schemas may still be
-// restored. A record is converted only once, so an unknown schema id must not cause the record to be stored undecoded in that case.
+// checkTrash returns an error while the topic of the cluster's built-in registry is in the trash, because the topic's schemas may still be
+// restored. A record is converted only once, so an unknown schema id must not cause the record to be stored undecoded meanwhile.
 func (r *Registry) checkTrash(ctx context.Context) error {
 	if r.own == nil {
 		return nil

@@ -19,8 +19,8 @@ type shape struct {
 	undecoded *shape
 }
 
-// newShape returns the shape for a key reader and a value reader, either of which may be nil. It also creates the fallback shape for rows
-// that are stored as raw bytes.
+// newShape returns the shape for a key reader and a value reader, either of which may be nil. newShape also creates the fallback shape for
+// rows stored as raw bytes.
 func newShape(schema *columns.Schema, key, value datum.Reader) *shape {
 	s := &shape{key: key, value: value, typ: schema.RowType(typeOf(key), typeOf(value)), isLegacy: schema.IsLegacy()}
 	s.undecoded = s
@@ -88,7 +88,8 @@ func (s *shapes) settle(waiting *shape) *shape {
 	return settled
 }
 
-// recordSeparateSpellings records in the tally the field names for which one schema or one record had several spellings.
+// recordSeparateSpellings records in the tally the field names for which one schema or one record had several spellings. Such spellings are
+// different fields.
 func (s *shapes) recordSeparateSpellings(tally *missed.Tally) {
 	for _, own := range s.byReaders {
 		for _, path := range columns.SeparateSpellings(&datum.Type{Kind: datum.Struct, Fields: own.typ.Fields[columns.Builtins:]}) {

@@ -37,7 +37,7 @@ func NewShare(t *ops.DescribeTableResponse, maxBytes int64) *Share {
 	return &Share{table: t, cursors: cursors, unfinished: len(cursors), bytesLeft: maxBytes}
 }
 
-// cursorsOf returns the cursors of a round. If the share begins at the table's offsets, the cursors get the share's batches and its end
+// cursorsOf returns the cursors of a round. If the share begins at the table's offsets, the cursors get the share's batches and end
 // offsets, because later records would make the round download objects for this table alone. s may be nil.
 func (s *Share) cursorsOf(t *ops.DescribeTableResponse, partitions []ops.TablePartition) []*cursor {
 	beginsAlike := func(a, b ops.TablePartition) bool { return a.Offset == b.Offset }
@@ -59,8 +59,8 @@ func (s *Share) cursorsOf(t *ops.DescribeTableResponse, partitions []ops.TablePa
 	return cursors
 }
 
-// ReadTogether fills the shares through a single consumer. It calls done with a share's index as soon as that share is finished, so that an
-// unreadable table does not delay the others. ReadTogether reports no errors: the table's round encounters the same error and handles it.
+// ReadTogether fills the shares through a single consumer. done is called with a share's index as soon as the share is finished, so that an
+// unreadable table does not delay the others. ReadTogether reports no errors: the table's round encounters and handles the same error.
 func ReadTogether(ctx context.Context, dial func() (net.Conn, error), shares []*Share, done func(int)) {
 	r := &jointReader{shares: shares, done: done, owners: map[*cursor]int{}}
 	for i, s := range shares {
@@ -102,8 +102,8 @@ type jointReader struct {
 }
 
 // fetch makes one fetch request for the partitions of several tables, and copies the returned batches to each table's Share. A partition is
-// finished when it reaches its end offset, returns an error, or its Share is full. The other requested partitions move to the back of
-// pending, with those that returned no records first.
+// finished at the end offset, after an error, or when the Share is full. The other requested partitions move to the back of pending: first
+// the partitions that returned no records, and then the others.
 func (r *jointReader) fetch(ctx context.Context) error {
 	requested := r.pending[:min(len(r.pending), sharedPartitions)]
 	results, err := r.exchange(ctx, requested, sharedPartitionBytes)
@@ -132,7 +132,7 @@ func (r *jointReader) fetch(ctx context.Context) error {
 	return nil
 }
 
-// finish marks a partition as finished, and calls done if it was the last unfinished partition of its Share.
+// finish marks a partition as finished, and calls done if no other partition of the same Share is unfinished.
 func (r *jointReader) finish(c *cursor) {
 	at := r.owners[c]
 	r.shares[at].unfinished--

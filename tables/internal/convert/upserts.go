@@ -21,22 +21,22 @@ const MaxKeys = 50_000_000
 // ErrTooManyKeys ends a round that would take an upsert table beyond its limit.
 var ErrTooManyKeys = errors.New("an upsert table has a limit")
 
-// maxRoundSteps limits the decoding work of a round. It ends a round whose records expand greatly before they reach the size limit.
+// maxRoundSteps limits the decoding work of a round. The limit ends a round whose records expand greatly before they reach the size limit.
 const maxRoundSteps = 100_000_000
 
 // keyHash identifies a key. With 96 bits, a full table that gets a million records a day has a collision once in 10^12 years.
 type keyHash [12]byte
 
-// upserts is the sink of an upsert table. It keeps a round's records in memory, because only the last record of each key is written. The
-// methods identify a record by its index in rows and changes.
+// upserts is the sink of an upsert table. The sink keeps a round's records in memory, because only the last record of each key is written.
+// The methods identify a record by its index in rows and changes.
 type upserts struct {
 	*Job
 	*decoders
 	*shapes
 	buffer
 	changes []change // one for each row of the buffer
-	// newest maps each key's hash to the key's newest record. For a decoded key it also has the hash of the raw bytes, which is the hash in
-	// the stored row if the schema was unknown when that row was written.
+	// newest maps each key's hash to the key's newest record. For a decoded key the map also has the hash of the raw bytes, which is the
+	// hash in the stored row if the schema was unknown when the row was written.
 	newest map[keyHash]int32
 	moved  map[keyHash]bool // the keys with records in several partitions
 	// truncation is the table's newest truncate event, and truncates means that the event is in this round.
@@ -63,8 +63,8 @@ type change struct {
 	isPlainJSON  bool     // the value is plain JSON
 	earlier      int32    // the key's previous record in this round, or -1
 	oldest       int32    // the key's record with the earliest timestamp so far
-	// isRepeated means that an earlier round has already applied the record. The record can only replace the row that it wrote in that
-	// round.
+	// isRepeated means that an earlier round has already applied the record. The record can only replace the row that the earlier round
+	// wrote for the record.
 	isRepeated bool
 	// isStale means that the table has a newer row from another partition, or no longer has the row of a repeated record.
 	isStale bool
@@ -84,7 +84,7 @@ func (u *upserts) isFull() bool {
 	return u.size >= u.MaxBytes || int64(u.arena.Spent.Bytes) >= u.MaxBytes || u.arena.Spent.Steps >= maxRoundSteps
 }
 
-// momentOf returns a record's position in the order of all records of the topic.
+// momentOf returns the moment of record i. A tombstone takes the source position of the key's previous record in the same partition.
 func (u *upserts) momentOf(i int32) *iceberg.Moment {
 	r := &u.rows[i]
 	c := &u.changes[i]
@@ -95,7 +95,7 @@ func (u *upserts) momentOf(i int32) *iceberg.Moment {
 	return &iceberg.Moment{TimestampMs: r.timestampMs, Position: c.position, Partition: r.partition, Offset: r.offset}
 }
 
-// add hashes a record's key, extracts the record's change event, and buffers the record. It returns errFull if the round is full, and
+// add hashes a record's key, extracts the record's change event, and buffers the record. add returns errFull if the round is full, and
 // errAwaitsErasure if the record could inherit a value that a pending erasure must remove.
 func (u *upserts) add(_ context.Context, r row, key, value decoding) error {
 	if !u.isLookingBack && u.isFull() {
@@ -105,7 +105,7 @@ func (u *upserts) add(_ context.Context, r row, key, value decoding) error {
 	if r.key != nil {
 		c.hash, c.keyForm = u.hashOf(r.key, key)
 	}
-	// Of the records that are reread by lookBack, keep only those that may supersede a new record from another partition.
+	// Of the already applied records that lookBack rereads, keep a record only if it may supersede a new record from another partition.
 	if u.isLookingBack && !u.overtook(&r, c.hash) {
 		return nil
 	}
@@ -139,7 +139,7 @@ func (u *upserts) add(_ context.Context, r row, key, value decoding) error {
 	return nil
 }
 
-// index links the records from the given index on to their keys, and counts the records without a key. It is called once those records are
+// index links the records from the given index on to their keys, and counts the records without a key. index is called once the records are
 // certain to be part of the round.
 func (u *upserts) index(from int) {
 	for i := int32(from); int(i) < len(u.rows); i++ {
@@ -153,8 +153,8 @@ func (u *upserts) index(from int) {
 	}
 }
 
-// link makes record i the newest of its key, and chains it to the key's previous record. It also tracks the key's record with the earliest
-// timestamp, and whether the key has records in several partitions.
+// link makes record i the newest of its key, and chains the record to the key's previous record. link also tracks the key's record with the
+// earliest timestamp, and whether the key has records in several partitions.
 func (u *upserts) link(i int32) {
 	r := &u.rows[i]
 	c := &u.changes[i]
@@ -164,6 +164,7 @@ func (u *upserts) link(i int32) {
 		if oldest := u.changes[earlier].oldest; u.rows[oldest].timestampMs <= r.timestampMs {
 			c.oldest = oldest
 		}
+		// A repeated record was reread because another partition has the same key. Either way, orderMovedKeys must sort the key's records.
 		if u.rows[earlier].partition != r.partition || c.isRepeated {
 			u.moved[c.hash] = true
 		}
@@ -176,7 +177,7 @@ func (u *upserts) link(i int32) {
 }
 
 // unwrap returns the change event that a record's value represents, and the decoding of the row within the value, such as the "after" of a
-// Debezium envelope. For plain JSON, it sets r.value to the row's text. A value that cannot be decoded still replaces its key's row.
+// Debezium envelope. For plain JSON, unwrap sets r.value to the row's text. An undecodable value still replaces the key's row.
 func (u *upserts) unwrap(r *row, value decoding) (event, decoding) {
 	switch value.reader {
 	case nil:
@@ -231,8 +232,8 @@ func (u *upserts) hashOf(key []byte, d decoding) (keyHash, *keyForm) {
 	return hashOfText(rowkey.Of(d.reader.Type(), &v)), u.keyForms.of(d.reader.Type(), &v)
 }
 
-// hashOfUndecoded returns the hash of a key that has no reader. With the JSON format, it normalizes the key first, unless the table treats
-// keys as raw bytes. It also records whether the key looks like the output of Kafka's LongSerializer.
+// hashOfUndecoded returns the hash of a key without a reader. With the JSON format, the key is normalized first, unless the table treats
+// keys as raw bytes. hashOfUndecoded also records whether the key looks like the output of Kafka's LongSerializer.
 func (u *upserts) hashOfUndecoded(key []byte) keyHash {
 	if u.hasRawKeys {
 		return hashOfText(key)
@@ -282,6 +283,7 @@ func (u *upserts) finish(ctx context.Context, result *Result) error {
 	if u.truncates {
 		result.truncation = u.truncation
 	}
+	// No record has a key, so no row changes.
 	if len(u.newest) == 0 && !u.truncates {
 		u.recordIncomplete(result, u.Table.Totals.Rows)
 		return nil

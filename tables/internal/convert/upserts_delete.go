@@ -34,7 +34,8 @@ func (f *keyedFile) liveRows() int64 {
 }
 
 // findReplaced returns all data files of the table, and marks in each file the rows that the round replaces, deletes or truncates. A file
-// is searched again with timestamps and offsets if partitions alone cannot show which version of a key is newer.
+// is searched again, with timestamps and offsets, if partitions alone cannot show which version of a key is newer. With a truncate event in
+// the round, the first search already reads them.
 func (u *upserts) findReplaced(ctx context.Context) ([]*keyedFile, error) {
 	entries, err := u.Folder.ReadFiles(ctx, u.Base)
 	if err != nil {
@@ -58,8 +59,9 @@ func (u *upserts) findReplaced(ctx context.Context) ([]*keyedFile, error) {
 	return files, group.Wait()
 }
 
-// candidates selects the stored rows that the round may delete. Nearly all stored rows have other keys. A bitmap filter rejects most such
-// rows before the map lookup, because the bitmap fits into the CPU cache and the map does not.
+// candidates selects the stored rows that the round may delete: all rows after a truncate event, and otherwise the rows with the round's
+// keys. Nearly all stored rows have other keys. A bitmap filter rejects most such rows before the map lookup, because the bitmap fits into
+// the CPU cache and the map does not.
 func (u *upserts) candidates() datafile.Selection {
 	if u.truncates {
 		return datafile.Selection{}
@@ -110,13 +112,13 @@ func (u *upserts) search(ctx context.Context, f *keyedFile, rows datafile.Select
 		switch {
 		case err != nil || f.deleted.Has(row.Position):
 			return err
-		// The next two cases delete the row: it precedes a truncate event, or a new record follows it in the same partition.
+		// The next two cases delete the row: the row precedes a truncate event, or has a newer record in the same partition.
 		case isTruncated:
 		case stored.Partition == u.rows[i].partition && !u.changes[i].isRepeated:
 		case !withMoments:
 			return errNeedsMoments
 		case u.changes[i].isRepeated:
-			// A reread record, which an earlier round has applied, may replace only the row that it wrote itself.
+			// A reread record, which an earlier round has applied, may replace only the row written for the same offset.
 			if stored.Partition != u.rows[i].partition || stored.Offset != u.rows[i].offset {
 				return nil
 			}
@@ -134,8 +136,8 @@ func (u *upserts) search(ctx context.Context, f *keyedFile, rows datafile.Select
 	})
 }
 
-// identityOf returns the key hash and the moment of a row that has the columns selected by search. The row's _kafka holds the partition and
-// the key hash. With withMoments, it holds the partition, offset, key hash and source position, and _timestamp precedes it.
+// identityOf returns the key hash and the moment of a row with the columns selected by search. The row's _kafka holds the partition and the
+// key hash. With withMoments, _kafka holds the partition, offset, key hash and source position, and _timestamp precedes _kafka.
 func identityOf(row *datum.Value, withMoments bool) (hash keyHash, m iceberg.Moment) {
 	kafka := row.Items[len(row.Items)-1].Items
 	m.Partition = int32(kafka[0].Int)
@@ -147,7 +149,8 @@ func identityOf(row *datum.Value, withMoments bool) (hash keyHash, m iceberg.Mom
 	return hash, iceberg.Moment{TimestampMs: row.Items[0].Int / 1000, Position: kafka[3].Int, Partition: m.Partition, Offset: kafka[1].Int}
 }
 
-// writeDeletes writes a new delete file for each data file that has lost rows, and removes the data files that have no rows left.
+// writeDeletes writes a new delete file for each data file that has lost rows, and removes the data files without remaining rows.
+// f.LiveRows is a file's row count before the round, and f.liveRows is the count after the round.
 func (u *upserts) writeDeletes(ctx context.Context, files []*keyedFile, result *Result) error {
 	result.listsAll = true
 	for _, f := range files {

@@ -16,7 +16,7 @@ import (
 )
 
 // When a database table's primary key or columns change, the database sends no events for the affected rows. An upsert table cannot apply
-// such a change. It detects the change in the next event, and then counts all its rows as missed.
+// such a change. The table detects the change in the next event, and then counts all rows as missed.
 
 // keyForm describes the structure of one key: its schema name and its fields.
 type keyForm struct {
@@ -24,8 +24,8 @@ type keyForm struct {
 	present []string // the fields that are not null
 }
 
-// continues reports whether a key with the fields k has the same hash as it had with the earlier fields, by the rules of package rowkey.
-// That holds if all earlier fields remain and all added fields are null. A false result means that the source's primary key has changed.
+// continues reports whether a key of form k still has the same hash as under the earlier form, by the rules of package rowkey. The hash is
+// unchanged if all earlier fields remain and all added fields are null. A false result means that the source's primary key has changed.
 func (k *keyForm) continues(earlier *missed.Key) bool {
 	isWithin := func(some, all []string) bool {
 		return !slices.ContainsFunc(some, func(name string) bool { return !slices.Contains(all, name) })
@@ -42,11 +42,11 @@ func (k *keyForm) continues(earlier *missed.Key) bool {
 // maxKeyFields is PostgreSQL's limit on the columns of a primary key.
 const maxKeyFields = 32
 
-// keyForms interns key forms. It remembers only the last form, because nearly all keys of a round have the same form.
+// keyForms interns key forms. Only the last form is remembered, because nearly all keys of a round have the same form.
 type keyForms struct{ last *keyForm }
 
-// intern returns the previous key form if form equals it, so that keys with the same fields share one keyForm. It returns nil if the number
-// of fields is impossible for a primary key.
+// intern returns the previous keyForm if form is equal, so that keys with the same fields share one keyForm. The result is nil if the
+// number of fields is impossible for a primary key.
 func (f *keyForms) intern(form *keyForm) *keyForm {
 	if len(form.Fields) == 0 || len(form.Fields) > maxKeyFields {
 		return nil
@@ -66,7 +66,7 @@ func (f *keyForms) of(t *datum.Type, v *datum.Value) *keyForm {
 	}
 	form := &keyForm{Key: missed.Key{Schema: t.Name}}
 	for i, field := range t.Fields {
-		// A Rest field is not a field of the key's schema: it collects the JSON members that no other field holds.
+		// A Rest field is not a field of the key's schema, and collects the JSON members that no other field holds.
 		if !field.Rest {
 			form.add(field.Name, v.Items[i].Present)
 		}
@@ -104,7 +104,7 @@ func (u *upserts) isCurrent(i int32) bool {
 	return !u.changes[i].isRepeated && !u.isTruncated(u.momentOf(i))
 }
 
-// recordChangedKey records in the ledger whether the source database's primary key has changed. It compares the fields of the round's keys
+// recordChangedKey records in the ledger whether the source database's primary key has changed. The fields of the round's keys are compared
 // with ledger.Key, which holds the fields of the table's first key. After a change, all rows count as missed. rows is the table's row count
 // after the round.
 func (u *upserts) recordChangedKey(result *Result, rows int64) {
@@ -154,8 +154,9 @@ func (u *upserts) compareMoments(a, b int32) int {
 	return 1
 }
 
-// recordDroppedColumns records in the ledger the table's columns that the newest event no longer has. Each round with such an event
-// replaces the earlier result, because an event that Debezium repeats after a restart does not have the columns that were added since.
+// recordDroppedColumns records in the ledger the table's columns that the newest database row no longer has, unless the columns are empty.
+// All rows then count as missed. rows is the table's row count after the round. Each round with a database row replaces the earlier result,
+// because an event that Debezium repeats after a restart does not have the columns added since.
 func (u *upserts) recordDroppedColumns(result *Result, rows int64) {
 	var events []int32
 	for i := range int32(len(u.rows)) {
@@ -180,8 +181,8 @@ func (u *upserts) recordDroppedColumns(result *Result, rows int64) {
 }
 
 // isDatabaseRow reports whether a record has all columns of a database row, as Debezium sends the row with or without an envelope. An
-// unwrapped row is recognized only by a schema name that ends in .Value. An older version of such a schema from another producer can
-// therefore look like a dropped column.
+// unwrapped row is recognized only by a schema name ending in .Value. An older version of such a schema from another producer can therefore
+// look like a dropped column.
 func (u *upserts) isDatabaseRow(i int32) bool {
 	s := u.rows[i].shape
 	isUnwrapped := strings.HasSuffix(string(s.name.Bytes), ".Value")
@@ -207,8 +208,8 @@ func (u *upserts) fieldsMissingFrom(i int32) [][]*columns.Column {
 	})
 }
 
-// mayHaveValues reports whether a column may have a value in any of the files. It uses the files' statistics, which cover only a table's
-// first columns.
+// mayHaveValues reports whether a column may have a value in any of the files. The answer comes from the files' statistics, which cover
+// only a table's first columns.
 func mayHaveValues(c *columns.Column, files []iceberg.Entry) bool {
 	return slices.ContainsFunc(c.Leaves(), func(leaf *columns.Column) bool {
 		return slices.ContainsFunc(files, func(e iceberg.Entry) bool { return !e.File.IsAllNull(leaf.ID) })

@@ -11,7 +11,8 @@ import (
 // value past the erasure, so the table stops at the erasure's end offsets until the erasure has finished.
 var errAwaitsErasure = errors.New("a record must wait for an erasure")
 
-// erasureEnd returns the first offset of a partition that the erasure does not cover. That is 0 for a partition added after the request.
+// erasureEnd returns the first offset of a partition that the erasure does not cover. The result is 0 for a partition added after the
+// request.
 func (j *Job) erasureEnd(partition int32) int64 {
 	if int(partition) < len(j.ErasureEnds) {
 		return j.ErasureEnds[partition]

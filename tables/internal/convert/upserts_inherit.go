@@ -14,9 +14,9 @@ import (
 	"github.com/cpnode/cpnode/tables/internal/missed"
 )
 
-// A row inherits the fields for which its record has Debezium's placeholder. If the earlier value still exists as plain JSON, that text
+// A row inherits the fields for which its record has Debezium's placeholder. If the earlier value still exists as plain JSON, the text
 // replaces the placeholder before the record is decoded. Otherwise the row copies everything that the earlier row stores for the field: the
-// values of the field's columns, its members of _kafka.other_fields, and its parts of _kafka.error.
+// values of the field's columns, the field's members of _kafka.other_fields, and the field's parts of _kafka.error.
 
 // typedRow is a new or stored row together with its type.
 type typedRow struct {
@@ -52,15 +52,15 @@ func (r *typedRow) clearPlaceholders() (missing []string) {
 	return missing
 }
 
-// keepWhole replaces the row's _kafka.value, if the row has one. The placeholders must stay in that text, so that a rewrite that decodes
-// the text again knows which fields were inherited.
+// keepWhole replaces the row's _kafka.value, if not null. The placeholders must stay in the text, so that a rewrite that decodes the text
+// again knows which fields were inherited.
 func (r *typedRow) keepWhole(value []byte) {
 	if raw := r.kafka(columns.RawValue); raw.Present {
 		raw.Bytes = value
 	}
 }
 
-// earlierRecords yields the round's earlier records with the same key as record i, newest first. It stops at a deletion.
+// earlierRecords yields the round's earlier records with the same key as record i, newest first, and stops at a deletion.
 func (u *upserts) earlierRecords(i int32) iter.Seq[int32] {
 	return func(yield func(int32) bool) {
 		for at := u.changes[i].earlier; at >= 0 && u.changes[at].op != opDelete && yield(at); {
@@ -79,8 +79,8 @@ func (u *upserts) followsDeletion(i int32) bool {
 	return false
 }
 
-// completeText returns the plain JSON value of record i, with each placeholder replaced by the text of the earlier value, if that text
-// exists. It searches the key's earlier records in the round, and then the _kafka.value of stored, which is the replaced row or nil.
+// completeText returns the plain JSON value of record i, with each placeholder replaced by the text of the earlier value, if available.
+// completeText searches the key's earlier records in the round, and then the _kafka.value of stored, which is the replaced row or nil.
 func (u *upserts) completeText(i int32, stored *typedRow) []byte {
 	value := u.rows[i].value
 	for at := range u.earlierRecords(i) {
@@ -104,8 +104,8 @@ func (u *upserts) completeText(i int32, stored *typedRow) []byte {
 }
 
 // withMembersOf replaces the placeholders in a plain JSON row with the members of an earlier row. needsOlder means that the earlier row
-// also has placeholders for all members that are still missing. If the earlier row does not have such a member at all, older rows must not
-// be used: the earlier row may have a newer value under another spelling.
+// also has placeholders for all members still missing. If the earlier row does not have such a member at all, older rows must not be used:
+// the earlier row may have a newer value under another spelling.
 func withMembersOf(row, earlier []byte) (_ []byte, needsOlder bool) {
 	values := map[string]jsontext.Value{}
 	for _, m := range splitRow(earlier) {
@@ -156,8 +156,8 @@ func newInheritance(schema *columns.Schema) *inheritance {
 	return &inheritance{schema, map[transferKey]*transfer{}}
 }
 
-// fill copies each missing field into a row from the first earlier row that has the field. The row's _kafka.error reports the fields that
-// no earlier row has.
+// fill copies each missing field into a row from the first earlier row that has the field. missing names the fields that had a placeholder.
+// The row's _kafka.error reports the fields that no earlier row has.
 func (h *inheritance) fill(row *typedRow, missing []string, earlierRows iter.Seq[*typedRow]) {
 	if len(missing) == 0 {
 		return
@@ -206,13 +206,13 @@ type transferKey struct {
 type transfer struct {
 	transferKey
 	columns []*columns.Column // the field's columns
-	// typ is the type of the result. It has the kept fields of the own type, and then the taken fields of the earlier type.
+	// typ is the type of the result. The result has the kept fields of the own type, and then the taken fields of the earlier type.
 	typ         *datum.Type
 	kept, taken []int
 }
 
 // transferOf returns the cached plan for copying the field key.name from a row of type key.earlier to a row of type key.own. The resulting
-// row keeps its other fields, followed by the earlier row's fields that store the copied field.
+// row keeps the other fields, followed by the earlier row's fields that store the copied field.
 func (h *inheritance) transferOf(key transferKey) *transfer {
 	if t := h.transfers[key]; t != nil {
 		return t
@@ -247,7 +247,7 @@ func (t *transfer) isSameField(f *datum.Field) bool {
 }
 
 // isNamed reports whether the field to be inherited has ever had the given name. A former name does not count if another field of the
-// inheriting row now uses that name.
+// inheriting row now uses the name.
 func (t *transfer) isNamed(name string) bool {
 	return name == t.name || slices.ContainsFunc(t.columns, func(c *columns.Column) bool {
 		if c.AnySpelling && declared.SpellingKey(name) == declared.SpellingKey(t.name) {
@@ -257,7 +257,7 @@ func (t *transfer) isNamed(name string) bool {
 	})
 }
 
-// apply copies the field to be inherited from earlier to row, and reports whether earlier has the field. If not, apply changes nothing.
+// apply copies the inherited field from earlier to row, and reports whether earlier has the field. If not, apply changes nothing.
 // otherFields is the earlier row's _kafka.other_fields. The field's members from there, and the field's messages in _kafka.error, are added
 // to inherited.
 func (t *transfer) apply(row, earlier *typedRow, otherFields layers, inherited *remainder) (hasField bool) {

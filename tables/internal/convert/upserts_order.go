@@ -18,9 +18,9 @@ import (
 // endTogether prevents the table from applying the later records first. lookBack reads them again if they were appended to the log first.
 
 // endTogether ends the round at the same record timestamp in all partitions, so that a key with records in several partitions is applied in
-// order. That timestamp is the lowest that an unfinished partition has reached. Each partition is cut at its first record with a higher
-// timestamp, and the rest is left for a later round. A partition that has not been read at all is ignored, or a round with very many
-// partitions would keep nothing. The next round begins with that partition.
+// order. The round ends at the lowest timestamp that an unfinished partition has reached. Each partition is cut at the first record with a
+// higher timestamp, and the rest is left for a later round. A completely unread partition is ignored, or a round with very many partitions
+// would keep nothing. The next round begins with the unread partition.
 func (u *upserts) endTogether(cursors []*cursor) {
 	endMs := int64(math.MaxInt64)
 	byPartition := map[int32]*cursor{}
@@ -58,9 +58,9 @@ const (
 	maxRepeatedBytes = 8 << 20
 )
 
-// lookBack rereads records that the table has already applied, and adds those that may supersede one of this round's records: they have the
-// same key, are in another partition, and have the same or a higher record timestamp. The table alone cannot show such records, because it
-// keeps no trace of a deletion.
+// lookBack rereads records that the table has already applied, and adds each record that may supersede a record of this round: a record
+// with the same key, in another partition, and with the same or a higher record timestamp. The table alone cannot show such records,
+// because it keeps no trace of a deletion.
 func (r *round) lookBack(ctx context.Context, conn net.Conn, u *upserts) error {
 	cursors, err := u.overlap(ctx)
 	if err != nil {
@@ -107,8 +107,8 @@ func (u *upserts) overlap(ctx context.Context) ([]*cursor, error) {
 	return cursors, nil
 }
 
-// overtook reports whether r, an already applied record, may supersede a record of this round with the same key. It compares r with the
-// key's record that has the lowest timestamp: r must be in another partition, and have the same or a higher timestamp.
+// overtook reports whether r, an already applied record, may supersede a record of this round with the same key. r is compared with the
+// key's record with the lowest timestamp: r must be in another partition, and have the same or a higher timestamp.
 func (u *upserts) overtook(r *row, hash keyHash) bool {
 	i, isChanged := u.newest[hash]
 	if !isChanged || r.key == nil {
@@ -118,8 +118,8 @@ func (u *upserts) overtook(r *row, hash keyHash) bool {
 	return oldest.partition != r.partition && oldest.timestampMs <= r.timestampMs
 }
 
-// orderMovedKeys sorts by record timestamp the records of each key that appears in several partitions. It then rebuilds the key's chain of
-// earlier records in that order, and updates the key's newest record.
+// orderMovedKeys sorts by record timestamp the records of each key with records in several partitions (u.moved), rebuilds the key's chain
+// of earlier records in the new order, and updates the key's newest record.
 func (u *upserts) orderMovedKeys() {
 	for hash := range u.moved {
 		var records []int32
@@ -138,8 +138,8 @@ func (u *upserts) orderMovedKeys() {
 }
 
 // sortByTime sorts records by timestamp and source position, but preserves offset order within each partition, because each record counts
-// with the highest time so far in its partition. A tombstone, which has no source position, therefore follows its delete event. The records
-// must be sorted by offset on entry.
+// with the highest time so far in the same partition. A tombstone, which has no source position, therefore follows the matching delete
+// event. The records must be sorted by offset on entry.
 func (u *upserts) sortByTime(records []int32) {
 	latest := map[int32]instant{} // by partition
 	times := map[int32]instant{}  // by record

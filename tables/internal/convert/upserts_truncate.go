@@ -10,8 +10,8 @@ import (
 )
 
 // A topic can have the events of several database tables, called sources: for example, shards that Debezium routes to one topic, or the
-// partitions of a PostgreSQL table. A row does not record its source. A truncate event is therefore applied only if no other source has
-// rows, and is reported otherwise. Truncating all sources, as a TRUNCATE of a partitioned table does, empties the table.
+// partitions of a PostgreSQL table. A row does not record a source. A truncate event is therefore applied only if no other source has rows,
+// and is reported otherwise. Truncating all sources, as a TRUNCATE of a partitioned table does, empties the table.
 
 const (
 	// maxSources limits the sources that a table distinguishes. All further sources count as otherSources, which is never truncated.
@@ -54,7 +54,7 @@ func (s *sources) isNew(source string) bool {
 func (s *sources) firstTruncated() string { return slices.Min(slices.Collect(maps.Keys(s.hasRows))) }
 
 // followTruncations tracks which source database tables have rows, from the round's Debezium events. Several sources may share a topic, and
-// a row does not record its source. So only the last truncate event that leaves no source with rows is applied.
+// a row does not record its source. So only a truncate event that leaves no source with rows is applied, and the last such event counts.
 func (u *upserts) followTruncations() {
 	var events []int32
 	for i := range int32(len(u.rows)) {
@@ -80,10 +80,11 @@ func (u *upserts) followTruncations() {
 	}
 }
 
-// truncate applies truncate event i if no other source database table may have rows in this table. Otherwise it records the event as
+// truncate applies truncate event i if no other source database table may have rows in this table. Otherwise the event is recorded as
 // unapplied, if the truncated source may have had rows. Below feature level 12, every truncate event is applied.
 func (u *upserts) truncate(i int32) {
 	source := u.changes[i].source
+	// Rows from below feature level 12 have unknown sources, unless the topic has Debezium's default name for this one source.
 	mayHaveOthers := u.hasUnknownSources() && !isNamedAfter(u.Table.TopicName, source)
 	hadRows := u.sources.hasRows[source] || u.sources.hasRows[otherSources] || mayHaveOthers
 	u.sources.set(source, false)

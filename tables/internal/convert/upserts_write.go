@@ -20,8 +20,8 @@ type rowWriter struct {
 	inheritance *inheritance
 }
 
-// writeRows writes the round's new rows to data files. The rows that inherit fields from stored rows come first, so that each stored file
-// is scanned only once.
+// writeRows writes the round's new rows to data files. Rows inheriting fields from stored rows come first, so that each stored file is
+// scanned only once.
 func (u *upserts) writeRows(ctx context.Context, files []*keyedFile, result *Result) error {
 	release, err := u.Cores.Acquire(ctx)
 	if err != nil {
@@ -42,7 +42,7 @@ func (u *upserts) writeRows(ctx context.Context, files []*keyedFile, result *Res
 	return err
 }
 
-// writeInheritors writes the new rows that inherit fields from replaced rows of file f.
+// writeInheritors writes the new rows inheriting fields from replaced rows of file f.
 func (w *rowWriter) writeInheritors(ctx context.Context, f *keyedFile) error {
 	if len(f.inheritors) == 0 {
 		return nil
@@ -106,7 +106,7 @@ func (w *rowWriter) write(ctx context.Context, i int32, stored *typedRow) error 
 	return w.endGroup(ctx, false)
 }
 
-// decode decodes a record, and adds the key hash and the source position to its _kafka column.
+// decode decodes a record, and adds the key hash and the source position to the _kafka column.
 func (w *rowWriter) decode(r *row, c *change) typedRow {
 	v := r.decode(&w.encoder.arena)
 	kafka := v.Items[columns.Kafka].Items

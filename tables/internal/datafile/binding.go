@@ -21,7 +21,7 @@ type binding struct {
 	partial bool
 	// mayMiss means that a nested value may be stored in a column that a query of the value's field does not read.
 	mayMiss bool
-	// longestName is the length of the longest field name within typ. It is set only in the binding of a whole row.
+	// longestName is the length of the longest field name within typ. longestName is set only in the binding of a whole row.
 	longestName int
 }
 
@@ -46,7 +46,7 @@ func bind(schema *columns.Schema, n *node, t *datum.Type) *binding {
 		b.parts = bind(schema, n, n.Type()).parts
 		return b
 	}
-	// A joiner comes after the columns that it replaces, so the last column that a field fills is the column that outlasts a rewrite.
+	// A joiner comes after the replaced columns, so a field's last column outlasts a rewrite. b.lasting holds that column for each field.
 	b.lasting = make([][]source, len(t.Fields))
 	for at, fields := range schema.Sources(n.Column, t) {
 		part := bindPart(schema, n.children[at], t, fields)
@@ -61,6 +61,7 @@ func bind(schema *columns.Schema, n *node, t *datum.Type) *binding {
 		for _, s := range part {
 			b.lasting[s.field] = part
 			b.partial = b.partial || s.partial || len(part) > 1
+			// A query of the field misses a value in a later column of a split field, under another spelling, or in a whole-record column.
 			b.mayMiss = b.mayMiss || s.mayMiss || s.isDisplaced || s.earlierSpellings != nil || s.Plain
 		}
 	}
@@ -71,7 +72,7 @@ func bind(schema *columns.Schema, n *node, t *datum.Type) *binding {
 	return b
 }
 
-// bindPart binds the given fields of t to column n. It skips the fields whose structure does not fit the column.
+// bindPart binds the given fields of t to column n, and skips the fields whose structure does not fit the column.
 func bindPart(schema *columns.Schema, n *node, t *datum.Type, fields []int) (part []source) {
 	for _, i := range fields {
 		if typ := t.Fields[i].Type; n.fits(typ) {
@@ -103,7 +104,7 @@ func choose(part []source, fields []datum.Value) source {
 // item returns the binding of an item of a list or a map.
 func (b *binding) item(i int) *binding { return b.parts[i%len(b.parts)][0].binding }
 
-// cells returns how many Parquet values are written for v. A null struct takes one value in each of its columns.
+// cells returns how many Parquet values are written for v. A null struct takes one value in each of the struct's columns.
 func (b *binding) cells(v *datum.Value) int {
 	if len(v.Items) == 0 || b.IsLeaf() || b.cast != nil {
 		return len(b.leaves)

@@ -15,7 +15,7 @@ import (
 // codec is shared, so that all files share its encoders.
 var codec = &zstd.Codec{Level: zstd.SpeedFastest}
 
-// File is a Parquet file that is being written. The file is built in memory, because a stateless broker has no disk.
+// File is a Parquet file under construction. The file is built in memory, because a stateless broker has no disk.
 type File struct {
 	Layout *Layout
 
@@ -44,7 +44,7 @@ func NewFile(layout *Layout) *File {
 	return f
 }
 
-// Close finishes the file, and returns its content and statistics. All row groups must have been committed.
+// Close finishes the file, and returns the content and statistics. All row groups must have been committed.
 func (f *File) Close() (*io.SectionReader, Statistics, error) {
 	if err := f.writer.Close(); err != nil {
 		return nil, Statistics{}, err
@@ -52,6 +52,7 @@ func (f *File) Close() (*io.SectionReader, Statistics, error) {
 	footer := f.writer.File().Metadata()
 	statistics := f.Layout.statisticsOf(footer)
 	var err error
+	// Shorten the long string bounds in the footer, and then embed the file's checksum, the seal.
 	if truncateBounds(footer) {
 		err = replaceFooter(&f.content, footer)
 	}

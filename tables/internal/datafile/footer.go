@@ -14,7 +14,7 @@ import (
 // maxFooterBoundBytes is the length to which Parquet's own writers truncate the bounds of a column chunk.
 const maxFooterBoundBytes = 64
 
-// truncateBounds truncates the string bounds in a footer, which the library writes in full. It reports whether any bound was too long.
+// truncateBounds truncates the string bounds in a footer, which the library writes in full, and reports whether any bound was too long.
 func truncateBounds(footer *format.FileMetaData) (changed bool) {
 	for i := range footer.RowGroups {
 		for j := range footer.RowGroups[i].Columns {

@@ -1,10 +1,12 @@
-// Package datafile reads and writes the Parquet files of a table. It builds a file from rows or by merging smaller files, and it also
+// Package datafile reads and writes the Parquet files of a table. A file is built from rows or by merging smaller files. The package also
 // encodes delete files and deletion vectors.
 //
 // A cell is one value or null in a primitive Parquet column. The rest of a row is the part that the columns cannot hold exactly, which is
-// stored as JSON in _kafka.other_fields. A binding maps the fields of a row's type to columns. A row's lineage is its Iceberg v3 row id and
-// sequence number. A field is split if it has several columns. A rewrite replaces them with one new column, the joiner. Spellings are names
-// such as amount and Amount. Package columns has the details.
+// stored as JSON in _kafka.other_fields. A node is a column with Parquet's path and levels. A binding maps the fields of a row's type to
+// columns: a part of a struct's binding lists the fields that can fill one child column, and a binding is partial if the columns may not
+// hold a whole value. A row's lineage is its Iceberg v3 row id and sequence number. A split field has several columns, and all but the
+// first are displaced. A rewrite replaces the columns with one new column, the joiner. Spellings are names such as amount and Amount.
+// Package columns has the details.
 package datafile
 
 import (
@@ -83,7 +85,7 @@ func (l *Layout) place(n *node) {
 
 func (n *node) isInKafka() bool { return len(n.path) > 0 && n.path[0] == "_kafka" }
 
-// orderedGroup is a Parquet group that keeps its fields in schema order, whereas the library sorts fields by name. Some readers match the
+// orderedGroup is a Parquet group that keeps the fields in schema order, whereas the library sorts fields by name. Some readers match the
 // fields of structs by position.
 type orderedGroup struct {
 	parquet.Group
@@ -120,7 +122,7 @@ func nodeOf(c *columns.Column) parquet.Node {
 	return parquet.Encoded(primitiveOf(c), &parquet.Plain)
 }
 
-// unannotated is a type without a logical type. Spark cannot read an annotated int once its column has been promoted to long.
+// unannotated is a type without a logical type. Spark cannot read an annotated int once the column has been promoted to long.
 type unannotated struct{ parquet.Type }
 
 func (unannotated) LogicalType() *format.LogicalType { return nil }
@@ -150,7 +152,7 @@ func primitiveOf(c *columns.Column) parquet.Node {
 	return parquet.Leaf(parquet.ByteArrayType)
 }
 
-// Iceberg prescribes how a decimal is stored: in 32 bits, in 64 bits, or in as few bytes as its precision allows.
+// Iceberg prescribes how a decimal is stored: in 32 bits, in 64 bits, or in as few bytes as the precision allows.
 const maxInt32Digits, maxInt64Digits = 9, 18
 
 func decimalType(precision int) parquet.Type {

@@ -12,8 +12,9 @@ import (
 	"github.com/cpnode/cpnode/tables/internal/columns"
 )
 
-// In Iceberg v3, each row has an id and the sequence number of the commit that added it. A file of new rows stores neither, and its rows
-// inherit both from its manifest entry. A file of copied rows stores both, in two columns that follow the columns of the schema.
+// In Iceberg v3, each row has an id and the sequence number of the commit that added the row. A file of new rows stores neither, and the
+// rows inherit both from the file's manifest entry. A file of copied rows stores both, in two columns that follow the columns of the
+// schema.
 
 // lineageRoot has the names and ids that Iceberg reserves for the two columns.
 var lineageRoot = &columns.Column{Kind: datum.Struct, Children: []*columns.Column{
@@ -46,7 +47,8 @@ func (l *Layout) lineageValue(n int, value int64) parquet.Value {
 	return parquet.Int64Value(value).Level(0, 1, len(l.leaves)+n)
 }
 
-// AddLineage adds the lineage of one row. If the layout keeps lineage, it must be called once for each row, in the order of the rows.
+// AddLineage adds the lineage of one row. If the layout keeps lineage, AddLineage must be called once for each row, in the order of the
+// rows.
 func (g *RowGroup) AddLineage(lineage Lineage) {
 	layout := g.file.Layout
 	for n, value := range lineage.values() {
@@ -55,7 +57,8 @@ func (g *RowGroup) AddLineage(lineage Lineage) {
 	}
 }
 
-// appendLineage writes the lineage columns of a row group that Append copies. first is the inherited lineage of the group's first row.
+// appendLineage writes the lineage columns of a row group that Append copies. first is the inherited lineage of the group's first row. The
+// lineage is copied if the source file stores lineage, and is computed from first otherwise. present holds the source file's columns by id.
 func (f *File) appendLineage(group parquet.RowGroup, present map[int]*parquet.Column, first Lineage, isOmitted func(row int64) bool) error {
 	for n, column := range lineageRoot.Children {
 		index := len(f.Layout.leaves) + n
@@ -93,7 +96,7 @@ func fillColumn(to *parquet.ColumnWriter, rows int64, valueOf func(row int64) pa
 	return nil
 }
 
-// LineageReader reads the lineage of a file's rows, whether that is stored or inherited.
+// LineageReader reads the lineage of a file's rows, whether stored or inherited.
 type LineageReader struct {
 	stored *Reader
 	first  Lineage
@@ -108,7 +111,7 @@ func NewLineageReader(source Source, first Lineage) (*LineageReader, error) {
 
 // At returns the lineage of the row at a position. Positions must ascend from call to call.
 func (r *LineageReader) At(position int64) (Lineage, error) {
-	// The file has no lineage columns, so its rows inherit their lineage.
+	// The file has no lineage columns, so the rows inherit their lineage.
 	if r.stored.Type == nil {
 		return r.first.at(position), nil
 	}

@@ -17,7 +17,7 @@ const rowGroupBytes = 16 << 20
 // Append copies the rows of a source file, except for the omitted rows. The source must have been written with this schema or an earlier
 // schema. lineage is the lineage that the source's first row inherits, and matters only if the layout keeps lineage.
 //
-// Append must not be mixed with BeginRowGroup. It returns ErrInvalid or an error of the Source. After an error, the File is unusable.
+// Append must not be mixed with BeginRowGroup. Append returns ErrInvalid or an error of the Source. After an error, the File is unusable.
 func (f *File) Append(source Source, omitted *Positions, lineage Lineage) error {
 	w := newWindow(source)
 	return w.classify(open(w, source.Size, func(file *parquet.File) error {
@@ -55,7 +55,8 @@ func (f *File) appendGroup(group parquet.RowGroup, present map[int]*parquet.Colu
 			return err
 		}
 	}
-	// The difference is the size of the buffered row group. Small row groups of the sources accumulate until it reaches rowGroupBytes.
+	// The difference is the size of the buffered row group. Small row groups of the sources accumulate until the size reaches
+	// rowGroupBytes.
 	if f.writer.Size()-f.content.size < rowGroupBytes {
 		return nil
 	}
@@ -85,7 +86,7 @@ func recoverInvalid(err *error) {
 	}
 }
 
-// open opens a Parquet file and calls use with it. A panic in the Parquet library becomes an error.
+// open calls use with an opened Parquet file. A panic in the Parquet library becomes an error.
 func open(content io.ReaderAt, size int64, use func(*parquet.File) error) (err error) {
 	defer recoverInvalid(&err)
 	source, err := parquet.OpenFile(content, size,
@@ -107,12 +108,12 @@ func indexColumns(c *parquet.Column, byID map[int]*parquet.Column) {
 }
 
 // copyColumn copies the values of the primitive column n from a row group. If the column was added after the source file was written,
-// copyColumn writes nulls. The levels of those nulls must agree with the enclosing structs and lists, so they are derived from another
-// column within the same struct.
+// copyColumn writes nulls. The levels of the nulls must agree with the enclosing structs and lists, so they are derived from another column
+// within the same struct. present holds the source file's columns by id.
 func (n *node) copyColumn(
 	to *parquet.ColumnWriter, group parquet.RowGroup, present map[int]*parquet.Column, isOmitted func(row int64) bool,
 ) error {
-	// shared is n if the source file has that column, and otherwise the closest enclosing column that the file has.
+	// shared is n if the source file has the column, and otherwise the closest enclosing column that the file has.
 	shared := n
 	for shared.parent != nil && present[shared.ID] == nil {
 		shared = shared.parent

@@ -16,8 +16,9 @@ func (b *binding) countMissed(row *datum.Value, tally *missed.Tally) {
 	tally.EndRow(kafka[columns.Error].Bytes, kafka[columns.OtherFields].Bytes)
 }
 
-// MissCounter returns a function that adds a stored row of type t to the tally, based on which columns hold the row's values. Apart from
-// those columns, the rows only need _timestamp and any part of _kafka. The resulting tally is accurate only for spellings.
+// MissCounter returns a function that adds a stored row of type t to the tally, based on which columns hold the row's values. The rows need
+// only the columns of the fields with several spellings, _timestamp, and any part of _kafka. The resulting tally is therefore accurate only
+// for spellings.
 func (l *Layout) MissCounter(t *datum.Type, tally *missed.Tally) func(row *datum.Value) {
 	b := bind(l.Schema, l.root, t)
 	return func(row *datum.Value) {
@@ -26,8 +27,8 @@ func (l *Layout) MissCounter(t *datum.Type, tally *missed.Tally) func(row *datum
 	}
 }
 
-// recordMisses records in the tally each part of v that is stored in a column that a query of its field does not read. isJoined means that
-// a running rewrite replaces a column that encloses v.
+// recordMisses records in the tally each part of v stored in a column that a query of the part's field does not read. isJoined means that a
+// running rewrite replaces a column that encloses v.
 func (b *binding) recordMisses(v *datum.Value, tally *missed.Tally, isJoined bool) {
 	if !b.mayMiss || !v.Present {
 		return
@@ -44,7 +45,7 @@ func (b *binding) recordMisses(v *datum.Value, tally *missed.Tally, isJoined boo
 		if !item.Present {
 			continue
 		}
-		// A plain column stores whole records that have no schema. Retired means that the running rewrite decodes them.
+		// A plain column stores whole records without a schema. Retired means that the running rewrite decodes them.
 		if s.Plain {
 			tally.NoteSchemaless(s.Retired)
 		}

@@ -75,7 +75,7 @@ func (p *Positions) CountWithout(other *Positions) (count int64) {
 // PathColumnID and positionColumnID are the column ids of Iceberg's position delete files.
 const PathColumnID, positionColumnID = 2147483546, 2147483545
 
-// EncodeDeletes returns a position delete file that deletes the given rows of the data file at url.
+// EncodeDeletes returns a position delete file for the given rows of the data file at url.
 func EncodeDeletes(url string, rows *Positions) ([]byte, error) {
 	const portion = 4096
 	schema := parquet.NewSchema("table", parquet.Group{
@@ -87,6 +87,7 @@ func EncodeDeletes(url string, rows *Positions) ([]byte, error) {
 		parquet.DataPageStatistics(false), parquet.WriteBufferSize(0), parquet.KeyValueMetadata(seal.Key, seal.Blank))
 	urls := slices.Repeat([]parquet.Value{parquet.ByteArrayValue([]byte(url))}, portion)
 	positions := make([]parquet.Value, 0, portion)
+	// The two columns are written in portions, to bound the memory.
 	left := rows.Len()
 	for row := range rows.All() {
 		positions = append(positions, parquet.Int64Value(row).Level(0, 0, 1))

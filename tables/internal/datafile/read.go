@@ -12,10 +12,10 @@ import (
 	"github.com/cpnode/cpnode/tables/internal/columns"
 )
 
-// Reader reads the rows of a file that was written with the given schema or an earlier schema. Its methods return ErrInvalid or an error of
-// the Source.
+// Reader reads the rows of a file written with the given schema or an earlier schema. The methods return ErrInvalid or an error of the
+// Source.
 type Reader struct {
-	// Type has a field for each requested column that exists in the file. It is nil if the file has none of the requested columns.
+	// Type has a field for each requested column that exists in the file. Type is nil if the file has none of the requested columns.
 	Type *datum.Type
 	Selection
 
@@ -30,10 +30,10 @@ type Reader struct {
 
 // Selection specifies which rows Read returns. The zero value selects all rows.
 type Selection struct {
-	// Only restricts the selection to the given rows, unless it is nil.
+	// Only restricts the selection to the given rows, if not nil.
 	Only *Positions
-	// Accepts, unless it is nil, filters rows by their bytes in the column ColumnID, which must be one of the columns read. Rejected rows
-	// are skipped cheaply. With Accepts, no column that is read may be within a list or a map.
+	// Accepts, if not nil, filters rows by their bytes in the column ColumnID, which must be among the columns read. Rejected rows are
+	// skipped cheaply. With Accepts, no requested column may be within a list or a map.
 	Accepts  func(value []byte) bool
 	ColumnID int
 }
@@ -48,7 +48,7 @@ type cursor struct {
 	err    error
 }
 
-// NewReader returns a reader for the columns of root, which is the root of a schema or the result of Column.Select on that root.
+// NewReader returns a reader for the columns of root, which is the root of a schema or the result of Column.Select on such a root.
 func NewReader(source Source, root *columns.Column) (*Reader, error) {
 	r := &Reader{window: newWindow(source)}
 	return r, r.window.classify(open(r.window, source.Size, func(file *parquet.File) error {
@@ -81,7 +81,8 @@ func (r *Reader) Read(a *datum.Arena) (datum.Value, error) {
 	return row, r.window.classify(err)
 }
 
-// advance reads rows until it finds a selected row. found is false at the end of the file.
+// advance reads rows up to the next selected row. found is false at the end of the file. Rows rejected by Accepts are skipped without
+// decoding. Rows outside Only are decoded and discarded.
 func (r *Reader) advance(a *datum.Arena) (row datum.Value, found bool, err error) {
 	defer recoverInvalid(&err)
 	for !found && err == nil && r.enter() {
@@ -99,7 +100,7 @@ func (r *Reader) advance(a *datum.Arena) (row datum.Value, found bool, err error
 	return row, found, err
 }
 
-// countRejected returns how many of the next rows Accepts rejects. It looks no further than the end of a page.
+// countRejected returns how many of the next rows Accepts rejects, up to the end of the current page.
 func (r *Reader) countRejected() (count int) {
 	if r.Accepts == nil {
 		return 0
@@ -127,13 +128,13 @@ func (r *Reader) dropRows(count int) {
 	}
 }
 
-// Position returns the position of the row that was read last.
+// Position returns the position of the last row read.
 func (r *Reader) Position() int64 { return r.next - 1 }
 
-// RowGroup returns the index of the row group of the row that was read last.
+// RowGroup returns the index of the row group of the last row read.
 func (r *Reader) RowGroup() int { return r.group - 1 }
 
-// enter reports whether another row remains. At the end of a row group, it opens the next row group that contains a wanted row.
+// enter reports whether another row remains. At the end of a row group, enter opens the next row group with a row that Only selects.
 func (r *Reader) enter() bool {
 	for r.next == r.groupEnd {
 		if r.file == nil || r.group == len(r.file.RowGroups()) {
@@ -160,8 +161,8 @@ func (r *Reader) isWanted() bool {
 	return false
 }
 
-// openPages fetches the column chunks of the next row group, and points the cursors at them. It neither closes nor releases earlier pages,
-// because the values of earlier rows refer to those pages.
+// openPages fetches the column chunks of the next row group, and points the cursors at them. Earlier pages are neither closed nor released,
+// because the values of earlier rows refer to the pages.
 func (r *Reader) openPages() {
 	var wanted []part
 	for _, c := range r.cursors {
@@ -176,7 +177,7 @@ func (r *Reader) openPages() {
 	}
 }
 
-// peek returns the next value without consuming it, or the zero value at the end of the row group.
+// peek returns the next value without advancing, or the zero value at the end of the row group.
 func (c *cursor) peek() parquet.Value {
 	for len(c.values) == 0 {
 		page, err := c.pages.ReadPage()
@@ -204,7 +205,7 @@ func (c *cursor) next() parquet.Value {
 	return v
 }
 
-// read assembles the next value of column n from the definition and repetition levels of its primitive columns.
+// read assembles the next value of column n from the definition and repetition levels of n's primitive columns.
 func (r *Reader) read(n *node, a *datum.Arena) datum.Value {
 	first := &r.cursors[n.leaves[0]]
 	defined := first.peek().DefinitionLevel()
@@ -240,14 +241,14 @@ func (r *Reader) fields(n *node, a *datum.Arena) datum.Value {
 	return datum.Nested(items)
 }
 
-// skip consumes a null or an empty list or map, which takes one value in each of its primitive columns.
+// skip consumes a null or an empty list or map, which takes one value in each of n's primitive columns.
 func (r *Reader) skip(n *node) {
 	for _, leaf := range n.leaves {
 		r.cursors[leaf].next()
 	}
 }
 
-// datumOf is the reverse of valueOf. It also accepts a value that was written before a type promotion of the column.
+// datumOf converts a Parquet value of column n to a datum.Value, and also accepts a value written before a type promotion of the column.
 func (n *node) datumOf(v parquet.Value) datum.Value {
 	if n.Kind == datum.Decimal {
 		return datum.Bytes(unscaledOf(v))

@@ -10,7 +10,7 @@ import (
 )
 
 // keepRest stores the parts of a row that the columns do not hold in the row's _kafka.other_fields. If a column holds a value inexactly or
-// cannot hold the value, keepRest also reports that in _kafka.error.
+// cannot hold the value, keepRest also reports the loss in _kafka.error.
 func (b *binding) keepRest(row *datum.Value) {
 	var losses datum.Arena
 	if !b.hasRest(row, &losses) {
@@ -19,7 +19,7 @@ func (b *binding) keepRest(row *datum.Value) {
 	kafka := row.Items[columns.Kafka].Items
 	rest := b.appendRest(nil, row)
 	if earlier := kafka[columns.OtherFields]; earlier.Present { // set if the row is being rewritten
-		// Reopen the JSON object, and nest the previous content of _kafka.other_fields in it.
+		// Reopen the JSON object, and nest the previous content of _kafka.other_fields under _earlier.
 		rest = append(rest[:len(rest)-1], `,"`+missed.EarlierMember+`":`...)
 		rest = append(append(rest, earlier.Bytes...), '}')
 	}
@@ -29,11 +29,13 @@ func (b *binding) keepRest(row *datum.Value) {
 	}
 }
 
-// withNamesOfColumns returns the binding's type, with each renamed field under its column's Source name. Rewrites and erasures look up the
-// field in _kafka.other_fields by that name. A field keeps its new name if another field has taken the old name.
+// withNamesOfColumns returns the binding's type, with each renamed field under the original name, which is the column's Source. Rewrites
+// and erasures look up the field in _kafka.other_fields by the original name. A field keeps the new name if another field has taken the old
+// name.
 func (b *binding) withNamesOfColumns() *datum.Type {
 	named := b.typ
 	for i, part := range b.lasting {
+		// part is the field's column, or nil. Names matter only in a struct that may write to _kafka.other_fields.
 		if !b.partial || b.Kind != datum.Struct || part == nil || part[0].Source == named.Fields[i].Name {
 			continue
 		}
@@ -50,7 +52,8 @@ func (b *binding) withNamesOfColumns() *datum.Type {
 	return named
 }
 
-// holderOf returns the binding of the column that holds item i of v, or nil if no column holds the item.
+// holderOf returns the binding of the column that holds item i of v, or nil if no column holds the item. During a rewrite, the holder is
+// the joiner (b.lasting). If several fields share a column, only the first non-null field is held.
 func (b *binding) holderOf(v *datum.Value, i int) *binding {
 	if b.Kind != datum.Struct {
 		return b.item(i)
@@ -64,7 +67,7 @@ func (b *binding) holderOf(v *datum.Value, i int) *binding {
 	return nil
 }
 
-// hasRest reports whether the columns fail to hold any part of v exactly. It adds the first conversion losses to losses.Loss.
+// hasRest reports whether the columns fail to hold any part of v exactly. The first conversion losses are added to losses.Loss.
 func (b *binding) hasRest(v *datum.Value, losses *datum.Arena) (found bool) {
 	if !b.partial || !v.Present {
 		return false
@@ -95,7 +98,7 @@ func withLoss(losses, loss string) string {
 	return strings.TrimPrefix(losses+"; "+loss, "; ")
 }
 
-// appendRest appends, as JSON, the parts of a value for which hasRest is true. The other elements of a list are written as null.
+// appendRest appends, as JSON, the parts of a value that the columns do not hold exactly. The other elements of a list are written as null.
 func (b *binding) appendRest(text []byte, v *datum.Value) []byte {
 	if b.cast != nil {
 		return datum.AppendPresent(text, b.typ, v)
@@ -114,8 +117,8 @@ func (b *binding) appendRest(text []byte, v *datum.Value) []byte {
 	})
 }
 
-// restNameBytes returns the total size of the field names that are written as JSON for v, because those fields have no columns. A list
-// repeats the names for each item.
+// restNameBytes returns the total size of the field names in the rest of v, which is written as JSON. A list repeats the names for each
+// item.
 func (b *binding) restNameBytes(v *datum.Value) (size int) {
 	switch {
 	case !b.partial:

@@ -42,8 +42,8 @@ func (f *File) BeginRowGroup() *RowGroup {
 	return &RowGroup{Budget: datum.MaxBudget, file: f, writer: writer, bindings: map[*datum.Type]*binding{}, values: values}
 }
 
-// Add adds a row of type t, a RowType to which the file's schema has evolved. size is the number of values within the row. The row's bytes
-// must stay unchanged until the next Flush. Add reports false, and adds nothing, if the row would take too much memory.
+// Add adds a row of type t, a result of Schema.RowType that the file's schema already covers. size is the number of values within the row.
+// The row's bytes must stay unchanged until the next Flush. Add reports false, and adds nothing, if the row would take too much memory.
 func (g *RowGroup) Add(t *datum.Type, row *datum.Value, size int) bool {
 	b := g.bindings[t]
 	if b == nil {
@@ -60,7 +60,8 @@ func (g *RowGroup) Add(t *datum.Type, row *datum.Value, size int) bool {
 	return true
 }
 
-// isWithinBudget reports whether a row is within the budget. It walks the row only if an upper bound computed from size exceeds the budget.
+// isWithinBudget reports whether a row is within the budget. The row is walked only if an upper bound computed from size exceeds the
+// budget. size is the number of values within the row. The budget limits the row's cells, and the bytes of field names in the row's rest.
 func (g *RowGroup) isWithinBudget(b *binding, row *datum.Value, size int) bool {
 	maxCells := min(maxRowCells, g.Budget.Steps)
 	if size*len(g.file.Layout.leaves) > maxCells && b.cells(row) > maxCells {
@@ -77,7 +78,8 @@ func (g *RowGroup) Added() datum.Budget {
 // Size returns the approximate memory that the column writers used after the last Flush.
 func (g *RowGroup) Size() int64 { return g.size }
 
-// add appends v to the columns of b. ifNull is the definition level of a null.
+// add appends v to the columns of b. ifNull is the definition level of a null. repetition is the Parquet repetition level of v's first
+// cell.
 func (g *RowGroup) add(b *binding, v *datum.Value, repetition, ifNull int) {
 	if b.cast != nil && v.Present {
 		v = new(b.cast(&datum.Arena{}, v))

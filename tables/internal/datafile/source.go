@@ -12,18 +12,18 @@ import (
 // ErrInvalid is the error for a corrupt Parquet file.
 var ErrInvalid = errors.New("invalid Parquet")
 
-// Source is a stored file that is read with range requests, one row group at a time.
+// Source is a stored file, read with range requests, one row group at a time.
 type Source struct {
 	Size, Rows int64
 	Fetch      func(from, size int64) ([]byte, error)
 }
 
-// InMemory returns a Source for a file that has already been downloaded.
+// InMemory returns a Source for an already downloaded file.
 func InMemory(content []byte, rows int64) Source {
 	return Source{int64(len(content)), rows, func(from, size int64) ([]byte, error) { return content[from : from+size], nil }}
 }
 
-// part is a byte range of a file, with its content once fetched.
+// part is a byte range of a file, with the content once fetched.
 type part struct {
 	from, to int64
 	content  []byte
@@ -54,7 +54,7 @@ func (w *window) fetch(p *part) {
 	}
 }
 
-// move replaces the prefetched parts with the wanted parts. It fetches parts that are separated by small gaps in one request.
+// move replaces the prefetched parts with the wanted parts. Parts separated by small gaps are fetched in one request.
 func (w *window) move(wanted []part) {
 	const maxGap = 256 << 10
 	slices.SortFunc(wanted, func(a, b part) int { return cmp.Compare(a.from, b.from) })
@@ -78,7 +78,7 @@ func (p *part) has(wanted *part) bool {
 	return p.content != nil && p.from <= wanted.from && wanted.to <= p.to
 }
 
-// ReadAt implements io.ReaderAt. It reads from the tail or a prefetched part, and fetches the range if neither contains it.
+// ReadAt implements io.ReaderAt. The bytes come from the file's tail or a prefetched part if possible, and are fetched otherwise.
 func (w *window) ReadAt(into []byte, from int64) (int, error) {
 	wanted := &part{from: from, to: from + int64(len(into))}
 	holder := &w.tail
@@ -95,8 +95,8 @@ func (w *window) ReadAt(into []byte, from int64) (int, error) {
 	return copy(into, holder.content[from-holder.from:]), nil
 }
 
-// classify classifies the outcome of a library call. It returns the error from Fetch if a fetch has failed, and otherwise wraps any failure
-// in ErrInvalid.
+// classify returns the error for a call of the Parquet library: the error from Fetch if a fetch has failed, and otherwise any failure
+// wrapped in ErrInvalid.
 func (w *window) classify(failure error) error {
 	if failure == nil || w.err != nil {
 		return w.err

@@ -27,14 +27,14 @@ type ColumnStatistics struct {
 }
 
 const (
-	// maxDescribed limits the number of columns with statistics, because every manifest stores the statistics of each of its files.
+	// maxDescribed limits the number of columns with statistics, because every manifest stores the statistics of each listed file.
 	maxDescribed = 64
 	// maxBoundBytes is the length to which string bounds are truncated.
 	maxBoundBytes = 32
 )
 
-// statisticsOf extracts a file's Iceberg statistics from its Parquet footer. It describes up to maxDescribed primitive columns, and omits
-// the columns within lists and maps.
+// statisticsOf extracts a file's Iceberg statistics from the Parquet footer, for up to maxDescribed primitive columns outside lists and
+// maps.
 func (l *Layout) statisticsOf(footer *format.FileMetaData) Statistics {
 	s := Statistics{Rows: footer.NumRows}
 	for i := range footer.RowGroups {
@@ -112,8 +112,8 @@ func truncateText(text []byte, maxBytes int) []byte {
 	return append([]byte{}, text[:end]...)
 }
 
-// truncateUpperBound returns a truncated upper bound for text, by incrementing the last character of a prefix. It returns nil if there is
-// no such bound.
+// truncateUpperBound returns a truncated upper bound for text, by incrementing the last character of a prefix. The result is nil if there
+// is no such bound.
 func truncateUpperBound(text []byte, maxBytes int) []byte {
 	prefix := truncateText(text, maxBytes)
 	if len(prefix) == len(text) {
@@ -129,7 +129,7 @@ func truncateUpperBound(text []byte, maxBytes int) []byte {
 	return nil
 }
 
-// FilledColumns returns the ids of the primitive columns that have a value in a stored file. It reads only the footer.
+// FilledColumns returns the ids of the primitive columns with a value in a stored file. Only the footer is read.
 func FilledColumns(source Source) (ids []int, _ error) {
 	w := newWindow(source)
 	err := open(w, source.Size, func(file *parquet.File) error {

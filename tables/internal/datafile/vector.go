@@ -22,7 +22,7 @@ import (
 //	blob | length 4 BE | magic 4 | number of bitmaps 8 | key 4 | 32-bit Roaring bitmap | CRC-32 4 BE |
 //
 // The length and the CRC cover what is between them. The key is the upper half of the bitmap's positions. A data file is built in memory,
-// so it has fewer than 2^32 rows, and its vector has one bitmap with the key 0.
+// and so has fewer than 2^32 rows. The file's vector therefore has one bitmap with the key 0.
 const (
 	puffinMagic = "PFA1"
 	// vectorHeader is the magic, the number of bitmaps and the key.
@@ -49,7 +49,7 @@ type blobMetadata struct {
 	Properties     map[string]string `json:"properties"`
 }
 
-// EncodeVector returns a Puffin file with a deletion vector that deletes the given rows of the data file at url.
+// EncodeVector returns a Puffin file with a deletion vector for the given rows of the data file at url.
 func EncodeVector(url string, rows *Positions) ([]byte, Blob, error) {
 	bitmap := roaring.FromDense(rows.words, true)
 	bitmap.RunOptimize()
@@ -96,7 +96,7 @@ func DecodeVector(content []byte, blob Blob, count, rows int64) (*Positions, err
 	return &Positions{words: bitmap.ToDense(), count: count}, nil
 }
 
-// bitmapIn verifies a blob, and returns its serialized bitmap.
+// bitmapIn verifies a blob, and returns the serialized bitmap.
 func bitmapIn(content []byte, blob Blob) ([]byte, error) {
 	const numberBytes = 4 // the size of the length field, and of the CRC
 	isInFile := blob.Offset >= 0 && blob.Size >= 2*numberBytes && blob.Size <= int64(len(content))-blob.Offset

@@ -21,8 +21,8 @@ const MisfitReason = "does not fit its declared type"
 // the point is rounded instead, so that sums still include the number.
 type parser func(text string) (v datum.Value, isExact bool)
 
-// Cast returns the conversion of a field's values to a declared type, or nil if the values need none. A value that does not fit sets
-// the arena's Loss.
+// Cast returns the conversion of a field's values to a declared type, or nil if the values need none. If a value does not fit, the
+// conversion sets the arena's Loss.
 func Cast(field string, from, to *datum.Type) func(*datum.Arena, *datum.Value) datum.Value {
 	switch {
 	case IsStoredAlike(from, to), isTimestamp(from) && isTimestamp(to):
@@ -73,7 +73,7 @@ func looksLikeCode(text string) bool {
 	return hasLeadingZero || strings.HasPrefix(text, "+")
 }
 
-// listConverter returns a converter to a list. A single value becomes a list of one element, and an element that does not fit becomes null.
+// listConverter returns a converter to a list. A single value becomes a list of one element, and an unconvertible element becomes null.
 func listConverter(from *datum.Type, convert converter) converter {
 	const maxElements = 1 << 18
 	return func(v *datum.Value) (_ datum.Value, isExact bool) {
@@ -106,8 +106,8 @@ func listConverter(from *datum.Type, convert converter) converter {
 	}
 }
 
-// arrayInString returns the JSON array contained in a JSON string, which is how a string column stores an array. It returns any other
-// string unchanged.
+// arrayInString returns the JSON array contained in a JSON string, which is how a string column stores an array. Any other string is
+// returned unchanged.
 func arrayInString(quoted jsontext.Value) jsontext.Value {
 	inner, err := jsontext.AppendUnquote(nil, quoted)
 	if err != nil || !bytes.HasPrefix(inner, []byte("[")) || !jsontext.Value(inner).IsValid() {
@@ -186,8 +186,8 @@ func scaledInteger(text string, scale int) (n int64, isNumber, isExact bool) {
 	return scaled.Int64(), v.Present && scaled.IsInt64(), isExact
 }
 
-// parseDouble parses a decimal number. It rejects the words NaN and Inf and the hexadecimal notation that Go's parser accepts, because a
-// NaN would make every sum NaN.
+// parseDouble parses a decimal number. parseDouble rejects the words NaN and Inf and the hexadecimal notation that Go's parser accepts,
+// because a NaN would make every sum NaN.
 func parseDouble(text string) (datum.Value, bool) {
 	if strings.Trim(text, "0123456789+-.eE") != "" || strings.ContainsAny(text, "xX_") {
 		return datum.Value{}, false
@@ -203,7 +203,7 @@ func parseDecimal(text string, t *datum.Type) (datum.Value, bool) {
 	return v, a.Loss == ""
 }
 
-// parseDate parses a date such as 2006-01-02. With acceptsDays, it also accepts a number of days since 1970.
+// parseDate parses a date such as 2006-01-02. With acceptsDays, parseDate also accepts a number of days since 1970.
 func parseDate(text string, acceptsDays bool) (datum.Value, bool) {
 	if day, err := time.Parse(time.DateOnly, text); err == nil {
 		return new(datum.Arena).Date("", day.UnixMicro()/datum.MicrosPerDay), true
@@ -224,6 +224,7 @@ var (
 // timestampParser returns a parser for timestamps, which drops the digits beyond microseconds without reporting a loss. Go and Java write
 // nanoseconds by default, so every row from such a producer would otherwise be reported.
 func timestampParser(t *datum.Type, unit string) parser {
+	// Only a timestamp without a zone accepts text without a zone.
 	layouts := zonedLayouts
 	if t.Kind == datum.Timestamp {
 		layouts = allLayouts
@@ -240,7 +241,7 @@ func timestampParser(t *datum.Type, unit string) parser {
 	}
 }
 
-// microsOfText parses a timestamp in the first layout that fits, and returns it in Unix microseconds.
+// microsOfText parses a timestamp in the first matching layout, and returns Unix microseconds.
 func microsOfText(text string, layouts []string) (micros int64, isValid bool) {
 	const dateBytes = len(time.DateOnly)
 	if len(text) < dateBytes || text[len("2006")] != '-' {
@@ -258,7 +259,7 @@ func microsOfText(text string, layouts []string) (micros int64, isValid bool) {
 	return 0, false
 }
 
-// microsecondDigits holds, for each unit, the power of ten that converts a number in that unit to microseconds.
+// microsecondDigits holds, for each unit, the power of ten that converts a number in the unit to microseconds.
 var microsecondDigits = map[string]int{"s": 6, "ms": 3}
 
 // microsOfNumber converts an epoch number in the given unit to Unix microseconds.

@@ -1,6 +1,6 @@
-// Package declared applies the topic config table.column.types, with which users declare the types of fields. It finds the declaration of a
-// field under any spelling of the field's name (see SpellingKey), and converts values to their declared types. A declared field is pending
-// while the table has no column for it.
+// Package declared applies the topic config table.column.types, with which users declare the types of fields. The package finds the
+// declaration of a field under any spelling of the field's name (see SpellingKey), and converts values to their declared types. A declared
+// field is pending until the field has a column. A declared type's Semantic holds the declaration's text.
 package declared
 
 import (
@@ -31,8 +31,8 @@ type Field struct {
 	// Declaration is set together with Type.
 	Declaration columntypes.Declaration
 	Fields      []*Field
-	// isPending means that the table has no column for the field yet, so the field's new column will get the declared type. For a struct,
-	// it means that some field within the struct is pending.
+	// isPending means that the table has no column for the field yet, so the field's new column will get the declared type. A struct is
+	// pending if any field within the struct is pending.
 	isPending bool
 }
 
@@ -90,7 +90,7 @@ func (f *Field) SetPending(hasNoColumn func(*Field) bool) {
 	}
 }
 
-// Apply returns a copy of t in which the pending fields have their declared types. New columns are created from that copy.
+// Apply returns a copy of t in which the pending fields have their declared types. New columns are created from the copy.
 func (f *Field) Apply(t *datum.Type) *datum.Type {
 	switch {
 	case !f.IsPending():
@@ -114,6 +114,7 @@ func (f *Field) Apply(t *datum.Type) *datum.Type {
 		// If t has several spellings of the name, only the closest spelling gets the declared type.
 		isMeant := own.Name == f.closestName(t, child)
 		own.AnySpelling = isMeant
+		// A struct around declared fields has no Type, and passes the declarations on under every spelling.
 		if isMeant || child.Type == nil {
 			own.Type = child.Apply(own.Type)
 		}
@@ -122,7 +123,7 @@ func (f *Field) Apply(t *datum.Type) *datum.Type {
 }
 
 // closestName returns the name of the field of t that a declaration applies to. An exact match wins, because if a schema has both id and
-// ID, those are different fields.
+// ID, the two are different fields.
 func (f *Field) closestName(t *datum.Type, child *Field) (name string) {
 	for _, own := range t.Fields {
 		switch {
@@ -135,8 +136,7 @@ func (f *Field) closestName(t *datum.Type, child *Field) (name string) {
 	return name
 }
 
-// CanHave reports whether the declaration can apply to a field of this kind. A field that contains declared fields must be a struct or a
-// list.
+// CanHave reports whether the declaration can apply to a field of this kind. A field containing declared fields must be a struct or a list.
 func (f *Field) CanHave(kind datum.Kind) bool {
 	return f.Type != nil || kind == datum.Struct || kind == datum.List
 }

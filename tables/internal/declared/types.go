@@ -37,5 +37,5 @@ func IsStoredAlike(a, b *datum.Type) bool {
 // Is reports whether a semantic belongs to a declared type.
 func Is(semantic string) bool { return strings.HasPrefix(semantic, semanticPrefix) }
 
-// Text returns a declared type as users write it.
+// Text returns a declared type in the notation of table.column.types.
 func Text(semantic string) string { return strings.TrimPrefix(semantic, semanticPrefix) }

@@ -13,14 +13,15 @@ type Count struct {
 	ByDigest map[Digest]int64
 	// Unsearched counts the rows that have no value in the searched columns, but have an undecoded key or value.
 	Unsearched int64
-	// HasMatched means that some row has matched, even if that row is deleted.
+	// HasMatched means that some row has matched, even if the row is deleted.
 	HasMatched bool
 }
 
-// CountUndecodedKeys makes Count also count the rows whose keys refer to a schema that was unknown. It only affects a search by key.
+// CountUndecodedKeys makes Count also count the rows whose keys refer to a schema that was unknown. Only a search by key is affected.
 func (s *Search) CountUndecodedKeys() { s.countsKeys = !s.isByColumn() }
 
-// Count searches a file, and adds its matching rows to c.
+// Count searches a file, and adds the matching rows to c. Deleted rows only affect c.HasMatched. A row is unsearched if the row has
+// undecoded bytes and no value in a searched column.
 func (s *Search) Count(ctx context.Context, folder *iceberg.Folder, e *iceberg.Entry, c *Count) error {
 	deleted, err := folder.ReadDeletes(ctx, e)
 	if err != nil {
@@ -49,10 +50,10 @@ func (c *Count) InOrder(digests []byte) (rows []int64) {
 	return rows
 }
 
-// NamedColumns returns the paths of the columns whose field name equals one of the keys or values to erase.
+// NamedColumns returns the paths of the columns whose field name equals a wanted key or value.
 func (s *Search) NamedColumns() []string { return s.schema.NamedBy(s.isWantedName()) }
 
-// isWantedName returns a function that reports whether a field name equals one of the keys or values to erase.
+// isWantedName returns a function that reports whether a field name equals a wanted key or value.
 func (s *Search) isWantedName() func(field string) bool {
 	var digests map[Digest]ends
 	for _, e := range s.erasures {

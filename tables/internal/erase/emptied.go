@@ -10,7 +10,7 @@ import (
 	"github.com/cpnode/cpnode/tables/internal/iceberg"
 )
 
-// emptied collects the columns in which erased rows had values. The names of those columns may have come from the erased rows alone.
+// emptied collects the columns in which erased rows had values. The names of such columns may have come from the erased rows alone.
 type emptied struct {
 	mu  sync.Mutex
 	ids []int
@@ -30,8 +30,8 @@ func (e *emptied) add(
 // NameEmptiedColumns makes the search read all columns of the matching rows, which EmptiedColumns requires.
 func (s *Search) NameEmptiedColumns() { s.emptied = &emptied{} }
 
-// EmptiedColumns returns the ids of the columns in which the matching rows had values, and of the columns whose name equals one of the keys
-// or values to erase.
+// EmptiedColumns returns the ids of the columns in which the matching rows had values, and of the columns whose name equals a wanted key or
+// value.
 func (s *Search) EmptiedColumns() []int {
 	if s.emptied == nil {
 		return nil

@@ -1,8 +1,9 @@
 // Package erase finds and removes the rows of an erasure. An erasure is a request, such as a GDPR request, to remove the rows with certain
-// keys or column values from a table and from its earlier snapshots, the history. The package only sees digests of those keys and values,
-// which it calls the wanted keys and values. An erasure's ends are the end offsets of the partitions when the erasure was requested; later
-// rows are not erased. Spellings are field names that differ only in case or separators, such as email and Email. An upsert table (IsKeyed)
-// keeps the latest row for each key, and marks the earlier versions as deleted.
+// keys or column values from a table and from the table's earlier snapshots, the history. The package only sees digests of the keys and
+// values, which are called wanted. An erasure's ends are the end offsets of the partitions when the erasure was requested; later rows are
+// not erased. Spellings are field names that differ only in case or separators, such as email and Email. An upsert table (IsKeyed) keeps
+// the latest row for each key, and marks the earlier versions as deleted. A path is a dotted field name, such as after.email.
+// _kafka.other_fields holds, as JSON, the values without a column, and _kafka.value holds an undecoded record value.
 package erase
 
 import (
@@ -36,8 +37,8 @@ func DigestOf(table store.TableID, text []byte) Digest {
 	return Digest(sum[:digestBytes])
 }
 
-// ends holds, by partition, the first offset that was appended after an erasure was requested. The erasure covers the earlier offsets. A
-// nil ends covers all rows.
+// ends holds, by partition, the first offset appended after an erasure was requested. The erasure covers the earlier offsets. A nil ends
+// covers all rows.
 type ends []int64
 
 func (e ends) covers(partition, offset int64) bool {
@@ -51,7 +52,7 @@ type Search struct {
 	erasures []ops.TableErasure
 	// wanted holds the digests to search for, by column id. The column is a primitive column or _kafka.decoded_key.
 	wanted map[int]map[Digest]ends
-	// inText holds the digests to search for within JSON text, by column id. It excludes keys, which only match as a whole.
+	// inText holds the digests to search for within JSON text, by column id. Keys are excluded, and only match as a whole.
 	inText map[int]map[Digest]ends
 	// around holds the text columns whose JSON may contain the rest of a requested path. It maps each column's id to the column's path.
 	around map[int][]string
@@ -97,7 +98,7 @@ func NewSearch(table store.TableID, schema *columns.Schema, erasures []ops.Table
 		}
 	}
 	if s.isByColumn() {
-		// Also read the columns with undecoded record values, to find the rows that cannot be searched.
+		// Also read the columns with undecoded record values, to find the unsearchable rows.
 		for _, c := range schema.Unstructured() {
 			s.bytesIDs[c.ID] = true
 			s.selected[c.ID] = true
@@ -106,7 +107,8 @@ func NewSearch(table store.TableID, schema *columns.Schema, erasures []ops.Table
 	return s
 }
 
-// want adds an erasure's digests to the search of the given columns.
+// want adds an erasure's digests to the search of the given columns. For an erasure by column, a text column is also searched for the
+// digests within any JSON that the column holds (s.inText).
 func (s *Search) want(searched []*columns.Column, e *ops.TableErasure) {
 	for _, c := range searched {
 		s.wanted[c.ID] = withDigests(s.wanted[c.ID], e)
@@ -119,7 +121,8 @@ func (s *Search) want(searched []*columns.Column, e *ops.TableErasure) {
 	}
 }
 
-// wantTextAround adds the columns that hold an object on a path as JSON text, such as the second column of a split field.
+// wantTextAround adds to the search the text columns at each proper prefix of a path, such as after for after.email. Such a column may hold
+// the enclosing object as JSON text, for example if the field has had values of several types.
 func (s *Search) wantTextAround(path string) {
 	given := strings.Split(path, ".")
 	for depth := 1; depth < len(given); depth++ {
@@ -130,7 +133,7 @@ func (s *Search) wantTextAround(path string) {
 	}
 }
 
-// withDigests adds an erasure's digests to a map, which may be nil, each with the erasure's end offsets. It returns the map.
+// withDigests adds an erasure's digests to a map, which may be nil, each with the erasure's end offsets. The result is the map.
 func withDigests(digests map[Digest]ends, e *ops.TableErasure) map[Digest]ends {
 	if digests == nil {
 		digests = map[Digest]ends{}
@@ -147,7 +150,7 @@ func (s *Search) isByColumn() bool { return len(s.byPath) > 0 }
 // fileMatches holds the rows that an erasure removes from one file.
 type fileMatches struct {
 	rows *datafile.Positions
-	// hasOtherVersions means that an upsert table may have earlier versions of the rows that the search cannot find, because those versions
+	// hasOtherVersions means that an upsert table may have earlier versions of the rows that the search cannot find, because the versions
 	// had another value or another name for the key's field. The erasure then also removes all deleted rows and all history.
 	hasOtherVersions bool
 }
@@ -193,7 +196,7 @@ func (s *Search) scan(ctx context.Context, folder *iceberg.Folder, file *iceberg
 	return folder.Scan(ctx, file, selected, datafile.Selection{}, func(row *iceberg.Row) error {
 		var seen rowResult
 		s.searchValues(row.Type, &row.Value, &seen)
-		// Ignore a match if the row was appended after its erasure was requested.
+		// Ignore a match if the row was appended after the erasure was requested.
 		maps.DeleteFunc(seen.matches, func(_ Digest, e ends) bool { return !e.covers(seen.partition, seen.offset) })
 		visit(row.Position, &seen)
 		return nil
@@ -212,7 +215,8 @@ type rowResult struct {
 // isUnsearched reports whether the row has undecoded bytes and no value in a searched column.
 func (seen *rowResult) isUnsearched() bool { return seen.hasBytes && !seen.hasValue }
 
-// searchValues searches all values within v, and records the results in seen.
+// searchValues searches all values within v, and records the results in seen. seen.hasValue is set if a searched column has a value, and
+// seen.hasBytes if the row has undecoded bytes. byNames matches the JSON values at the requested paths.
 func (s *Search) searchValues(t *datum.Type, v *datum.Value, seen *rowResult) {
 	for i := range v.Items {
 		f := &t.Fields[i%len(t.Fields)]
@@ -245,7 +249,8 @@ func (s *Search) searchValues(t *datum.Type, v *datum.Value, seen *rowResult) {
 	}
 }
 
-// byNames returns a visitor for JSON text. The visitor searches the values that are at one of the requested paths.
+// byNames returns a visitor for JSON text. The visitor searches the values at the requested paths, or under other spellings of the paths if
+// s.spellings is set.
 func (s *Search) byNames(seen *rowResult) visitor {
 	return func(names []string, value jsontext.Value) {
 		if s.spellings != nil {
@@ -271,7 +276,7 @@ func (s *Search) try(text []byte, digests map[Digest]ends, seen *rowResult) {
 	if seen.matches == nil {
 		seen.matches = map[Digest]ends{}
 	}
-	// Two erasures may have the same digest for different columns, so keep the ends that cover the row. The row's partition and offset are
+	// Two erasures may have the same digest for different columns, so keep the ends covering the row. The row's partition and offset are
 	// already known, because they precede all searched columns.
 	earlier, isKnown := seen.matches[digest]
 	if !isKnown || !earlier.covers(seen.partition, seen.offset) {
@@ -279,7 +284,8 @@ func (s *Search) try(text []byte, digests map[Digest]ends, seen *rowResult) {
 	}
 }
 
-// match tries each text form in which a request may have specified a value.
+// match tries each text form in which a request may have specified a value, and records the matches in seen. The forms are the canonical
+// text from package rowkey, the same text with field names, the values within JSON text, and a decimal with trailing zeros.
 func (s *Search) match(f *datum.Field, v *datum.Value, digests map[Digest]ends, seen *rowResult) {
 	try := func(text []byte) { s.try(text, digests, seen) }
 	// tryWithNames tries a form that includes field names, and records whether only that form matched.

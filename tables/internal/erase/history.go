@@ -15,7 +15,7 @@ import (
 const searches = 4
 
 // History is the progress of a search of the files that only earlier snapshots have. Each such file was removed by exactly one snapshot, so
-// the search proceeds in snapshot order. Snapshots that are committed during the search only add files at the end.
+// the search proceeds in snapshot order. Snapshots committed during the search only add files at the end.
 type History struct {
 	Folder *iceberg.Folder
 	Table  *iceberg.Table
@@ -30,8 +30,8 @@ type History struct {
 	hasOtherVersions bool // see fileMatches.hasOtherVersions
 }
 
-// SearchHistory searches the files that only earlier snapshots have, and sets h.Last to the last snapshot that must expire. It runs until
-// the search is done, or until shortly after the deadline, and keeps its progress in h.
+// SearchHistory searches the files that only earlier snapshots have, and sets h.Last to the last snapshot that must expire. The search
+// stops shortly after the deadline, and keeps the progress in h.
 func (s *Search) SearchHistory(ctx context.Context, h *History, until time.Time) error {
 	snapshots := h.Table.Snapshots
 	for i := 1; i < len(snapshots); i++ {
@@ -65,6 +65,7 @@ func (s *Search) SearchHistory(ctx context.Context, h *History, until time.Time)
 }
 
 // searchRemoved searches the files that a snapshot removed, and stops at the first match. isSearched is false if the deadline passed first.
+// Only files with a sequence number below h.Below can have rows that the erasure covers. h.At.Files counts the files already searched.
 func (s *Search) searchRemoved(
 	ctx context.Context, h *History, parent, snapshot *iceberg.Snapshot, until time.Time,
 ) (hasMatch, isSearched bool, _ error) {
@@ -72,7 +73,7 @@ func (s *Search) searchRemoved(
 	if err != nil || len(removed) == 0 {
 		return false, true, err
 	}
-	// A rewrite may have replaced the columns that those files have.
+	// A rewrite may have replaced the columns of the removed files.
 	search := s
 	if parent.SchemaID != s.schema.ID {
 		search = NewSearch(s.table, h.Table.SchemaOf(parent), s.erasures)

@@ -17,9 +17,10 @@ const (
 	maxCandidates = 4096
 )
 
-// Pass runs one pass of an erasure: it searches some of the files with a sequence number below job.RedoBelow, and advances at. The
-// resulting change replaces the current files that have a match, and expires the snapshots up to the last snapshot with a match. The result
-// has More set until the erasure is complete.
+// Pass runs one pass of an erasure. A pass searches some of the files with a sequence number below job.RedoBelow, which existed when the
+// erasure began, and advances the progress in at. The current files come first, and then the history. The resulting change replaces the
+// current files with a match, and expires the snapshots up to the last snapshot with a match. The result has More set until the erasure is
+// complete.
 func (s *Search) Pass(ctx context.Context, job *maintain.Job, at *iceberg.Search) (maintain.Result, error) {
 	until := time.Now().Add(maxSearching)
 	var found maintain.Erasure
@@ -57,7 +58,8 @@ func (s *Search) Pass(ctx context.Context, job *maintain.Job, at *iceberg.Search
 	return result, nil
 }
 
-// searchCurrent searches the next current files, and adds their matches to found, up to as many as one pass can remove.
+// searchCurrent searches the next current files, and adds their matches to found, up to as many as one pass can remove. at.TakesDeleted is
+// set if the search may have missed earlier versions of a matching row, so that all deleted rows must be removed too.
 func (s *Search) searchCurrent(ctx context.Context, job *maintain.Job, at *iceberg.Search, found *maintain.Erasure, until time.Time) error {
 	candidates, areAll, err := nextCandidates(ctx, job, at.After)
 	if err == nil && s.schema.IsKeyed {
@@ -90,7 +92,7 @@ func (s *Search) searchCurrent(ctx context.Context, job *maintain.Job, at *icebe
 	return nil
 }
 
-// candidate is a current file that has not been searched yet.
+// candidate is an unsearched current file.
 type candidate struct {
 	iceberg.Entry // without the statistics of its file
 	manifest      *iceberg.Manifest
@@ -110,7 +112,8 @@ func addDeletes(ctx context.Context, job *maintain.Job, candidates []candidate) 
 }
 
 // nextCandidates returns the next files to search, in path order after the given path. areAll means that no other files remain. Path order
-// does not change when maintenance moves files to other manifests.
+// does not change when maintenance moves files to other manifests. Only files that existed when the erasure began, with a sequence number
+// below job.RedoBelow, are candidates.
 func nextCandidates(ctx context.Context, job *maintain.Job, after string) (candidates []candidate, areAll bool, _ error) {
 	areAll = true
 	for _, m := range job.Table.Live() {

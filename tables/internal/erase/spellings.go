@@ -16,7 +16,7 @@ import (
 )
 
 // An erasure by the column email does not search the field Email, because names such as id and ID may be different fields. A second search
-// examines only those other spellings, so that the user learns which values would remain.
+// examines only the other spellings, so that the user learns which values would remain.
 
 // maxSpellings bounds the paths that the search finds in _kafka.other_fields.
 const maxSpellings = 16
@@ -79,7 +79,7 @@ func (s *Search) searchSpellings(names []string, value jsontext.Value, seen *row
 	}
 }
 
-// add records a path at which a match was found, up to maxSpellings paths. A name with a dot cannot be part of a dotted path, so it is
+// add records a path at which a match was found, up to maxSpellings paths. A name with a dot cannot be part of a dotted path, and so is
 // recorded in the form of a column name.
 func (s *spellings) add(names []string) {
 	path := slices.Clone(names)

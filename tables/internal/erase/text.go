@@ -14,7 +14,7 @@ import (
 )
 
 // This file searches JSON text. Producers write documents as strings, and declared types and rewrites turn objects and arrays into strings.
-// The search therefore also looks inside any string that contains a JSON object or array.
+// The search therefore also looks inside any string containing a JSON object or array.
 
 // maxEncodings limits how many times a value may have been encoded as a string within JSON. Each encoding doubles the backslashes.
 const maxEncodings = 16
@@ -25,7 +25,8 @@ var lenient = json.JoinOptions(jsontext.AllowDuplicateNames(true), jsontext.Allo
 // visitor receives a non-null primitive value, and the names of the members that enclose the value.
 type visitor func(names []string, value jsontext.Value)
 
-// eachValue visits the values of valid JSON, including the values within its strings. outer is the path of the text itself.
+// eachValue visits the values of valid JSON, including the values within strings. outer is the path of the text itself. encodings counts
+// the enclosing strings.
 func eachValue(text []byte, outer []string, encodings int, visit visitor) {
 	missed.EachValue(text, func(names []string, value jsontext.Value) bool {
 		if len(outer) > 0 {
@@ -39,7 +40,8 @@ func eachValue(text []byte, outer []string, encodings int, visit visitor) {
 	})
 }
 
-// eachValueWithin visits the values in a JSON object or array, which may be quoted as a string. It ignores any other text.
+// eachValueWithin visits the values in a JSON object or array, which may be quoted as a string. Any other text is ignored. outer is the
+// path of the text, and encodings counts the enclosing strings.
 func eachValueWithin(text jsontext.Value, outer []string, encodings int, visit visitor) {
 	switch kind := text.Kind(); {
 	case kind == '"' && encodings < maxEncodings && bytes.ContainsAny(text, "[{\\"):
@@ -50,7 +52,7 @@ func eachValueWithin(text jsontext.Value, outer []string, encodings int, visit v
 	}
 }
 
-// jsonOf returns a record's value without its schema id, or nil if the value is not JSON.
+// jsonOf returns a record's value without the schema id, or nil if the value is not JSON.
 func jsonOf(value []byte) []byte {
 	if frame, hasFrame := schemaframe.OfValue(value, nil); hasFrame {
 		value, _, _ = frame.Record(false) // only Protobuf has a part that can fail
@@ -84,6 +86,7 @@ func (p fieldPath) leadsTo(names []string) bool {
 		return false
 	}
 	for i, known := range p {
+		// known[0] is the requested name, which may be the column name derived from the member's name.
 		if !slices.Contains(known, names[i]) && known[0] != columns.NameOf(names[i]) {
 			return false
 		}

@@ -17,7 +17,7 @@ import (
 	"github.com/cpnode/cpnode/tables/internal/seal"
 )
 
-// This file has the Avro schemas of manifests and manifest lists. The names and ids are those of Iceberg's specification.
+// This file has the Avro schemas of manifests and manifest lists. The names and ids come from Iceberg's specification.
 
 func field(id int, name, typ string) string {
 	return fmt.Sprintf(`{"name":%q,"type":%s,"field-id":%d}`, name, typ, id)
@@ -138,7 +138,7 @@ func newSchema(build func() string) avroSchema {
 	})
 }
 
-// encodeAll encodes items as an Avro container file with an embedded checksum. It adds the format version and the checksum to header.
+// encodeAll encodes items as an Avro container file with an embedded checksum. The format version and the checksum are added to header.
 func encodeAll[T any](version FormatVersion, schema avroSchema, header map[string][]byte, items []T) ([]byte, error) {
 	var content bytes.Buffer
 	text, parsed := schema()
@@ -158,7 +158,7 @@ func encodeAll[T any](version FormatVersion, schema avroSchema, header map[strin
 	return seal.Apply(content.Bytes()), err
 }
 
-// decodeAll decodes an Avro container file, and returns its header and all its items.
+// decodeAll decodes an Avro container file, and returns the header and all items.
 func decodeAll[T any](content []byte) (header map[string][]byte, items []T, err error) {
 	r, err := ocf.NewReader(bytes.NewReader(content))
 	if err != nil {

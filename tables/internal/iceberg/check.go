@@ -27,8 +27,8 @@ func CheckFile(path string, content []byte) error {
 	return err
 }
 
-// checkDownload verifies a downloaded file like CheckFile, but does not decode a Parquet file that has no embedded checksum. The Parquet
-// reader verifies each page as it decodes the page.
+// checkDownload verifies a downloaded file like CheckFile, but does not decode a Parquet file without an embedded checksum. The Parquet
+// reader verifies each page during decoding.
 func checkDownload(path string, content []byte) error {
 	if !strings.HasSuffix(path, ".parquet") {
 		return CheckFile(path, content)

@@ -18,7 +18,7 @@ import (
 )
 
 const (
-	// maxSnapshots limits the retained snapshots. It allows for a day of commits every five minutes, plus their maintenance commits.
+	// maxSnapshots limits the retained snapshots. The limit allows for a day of commits every five minutes, plus their maintenance commits.
 	maxSnapshots = 400
 	// maxSchemas limits the retained schemas, and so the size of the metadata file of a wide table whose schema changes with every commit.
 	maxSchemas = 16
@@ -40,8 +40,8 @@ type Change struct {
 	Tasks   *Tasks         // nil if the tasks are unchanged
 	Missed  *missed.Ledger // nil if the ledger is unchanged
 	Offsets []int64        // the table's offsets after the change, by partition
-	// Now is the time of the new snapshot. The change expires the snapshots that are older than ExpireBefore, and the snapshots with a
-	// sequence number up to ExpireThrough.
+	// Now is the time of the new snapshot. The change expires the snapshots older than ExpireBefore, and the snapshots with a sequence
+	// number up to ExpireThrough.
 	Now, ExpireBefore time.Time
 	ExpireThrough     int64
 	// Rewinds means that the change is based on an earlier version of the table. MinRowID is then the current version's NextRowID, if
@@ -52,9 +52,10 @@ type Change struct {
 	IsClusterRestored bool
 }
 
-// Prepare writes the manifests, the manifest list and the metadata file of the table's next version. That version only becomes current when
-// the caller commits its path to the Raft log.
+// Prepare writes the manifests, the manifest list and the metadata file of the table's next version. The version only becomes current when
+// the caller commits the metadata file's path to the Raft log.
 func (f *Folder) Prepare(ctx context.Context, base *Table, c *Change) (*Table, error) {
+	// If the table's URL has changed, first rewrite the delete files that refer to the old URL.
 	if err := f.followMove(ctx, base.FormatVersion, c); err != nil {
 		return nil, err
 	}
@@ -121,12 +122,13 @@ func (f *Folder) nextMetadata(base *Table, c *Change) *Metadata {
 	m := &Metadata{FormatVersion: base.FormatVersion, UUID: base.UUID, Location: f.URL, Schemas: base.Schemas}
 	m.Snapshots = append(slices.Clip(base.Snapshots), snapshot)
 	m.Tasks = *cmp.Or(c.Tasks, &base.Tasks)
+	// Cap the counts of missing or incomplete rows at the table's row count.
 	m.Missed = cmp.Or(c.Missed, &base.Missed).Within(c.Totals.Rows)
 	if c.Schema.ID != base.Schema().ID {
 		m.Schemas = append(slices.Clip(m.Schemas), c.Schema)
 	}
 	oldestSchema := m.Schemas[max(len(m.Schemas)-maxSchemas, 0)].ID
-	// After a table has moved to another URL, its snapshots refer to the old location until maintenance has rewritten the last manifest. No
+	// After a table has moved to another URL, the snapshots refer to the old location until maintenance has rewritten the last manifest. No
 	// such snapshot may be retained.
 	hasMoved := base.Location != f.URL || slices.ContainsFunc(base.Manifests, func(m Manifest) bool { return f.HasMoved(&m) })
 	// Count the snapshots to retain, newest first. The new snapshot is always retained.
@@ -160,7 +162,8 @@ func (c *Change) newManifests(snapshot *Snapshot) []newManifest {
 	return append(all, newManifest{removedSuffix, removedIn(snapshot, data)}, newManifest{removedSuffix, removedIn(snapshot, deletes)})
 }
 
-// listedIn returns a copy of the entries as a snapshot lists them: uncommitted files as added, and all other files as existing.
+// listedIn returns a copy of the entries in the form for a snapshot's manifest: uncommitted files as added, and all other files as
+// existing. An uncommitted file has SnapshotID 0.
 func listedIn(snapshot *Snapshot, entries []Entry) []Entry {
 	entries = slices.Clone(entries)
 	for i := range entries {
@@ -186,8 +189,8 @@ func removedIn(snapshot *Snapshot, entries []Entry) []Entry {
 	return entries
 }
 
-// encodeManifest encodes a manifest, and returns its content and its item for the manifest list. It also reserves the row ids of the new
-// files in the current snapshot.
+// encodeManifest encodes a manifest, and returns the content and the item for the manifest list. In format version 3, encodeManifest also
+// reserves the row ids of the new files in the current snapshot.
 func (f *Folder) encodeManifest(m *Metadata, path string, entries []Entry) ([]byte, Manifest, error) {
 	for i := range entries {
 		entries[i].File.Path = f.urlOf(entries[i].File.Path)

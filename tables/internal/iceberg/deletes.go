@@ -62,7 +62,7 @@ func (d *DataFile) target() string {
 	return string(d.LowerBounds[0].Value)
 }
 
-// ReadDeletes returns the positions of a data file's deleted rows. It returns a *Damage if the delete file is missing or corrupt.
+// ReadDeletes returns the positions of a data file's deleted rows. The error is a *Damage if the delete file is missing or corrupt.
 func (f *Folder) ReadDeletes(ctx context.Context, e *Entry) (*datafile.Positions, error) {
 	if e.Deletes == nil {
 		return &datafile.Positions{}, nil
@@ -87,7 +87,8 @@ func (d *DataFile) decodeDeletes(content []byte, dataRows int64) (*datafile.Posi
 	return datafile.DecodeDeletes(content, d.Rows, dataRows)
 }
 
-// WriteDeletes stores the commit's nth delete file, and returns its entry.
+// WriteDeletes stores the commit's nth delete file, and returns its entry. of is the data file, and deleted holds all of the file's deleted
+// rows.
 func (f *Folder) WriteDeletes(
 	ctx context.Context, version FormatVersion, origin Origin, n int, of *Entry, deleted *datafile.Positions,
 ) (*Entry, error) {

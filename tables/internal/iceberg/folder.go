@@ -8,11 +8,13 @@
 //     current version.
 //   - An upsert table, or keyed table, keeps only the latest row for each key.
 //   - Maintenance may still merge the files of an open manifest, but the files of a settled manifest need no more merging.
-//   - A legacy table keeps the rules of release 0.5.0, so that brokers of that release can still write it.
+//   - A legacy table keeps the rules of release 0.5.0, so that brokers of that release can still write the table.
 //   - A rewind makes an earlier version current again, after files of a later version were lost.
 //   - A rewrite replaces all data files of a table. An erasure removes the rows with certain keys or values, also from earlier snapshots.
 //   - Damage is the error for a missing or corrupt file.
-//   - A file's Origin, which begins its name, identifies the commit attempt that wrote the file. A seal is a checksum embedded in a file.
+//   - Lineage is the row id and the sequence number that each row has in format version 3.
+//   - A file's Origin, which begins the file's name, identifies the commit attempt that wrote the file. A seal is a checksum embedded in a
+//     file.
 package iceberg
 
 import (
@@ -37,7 +39,7 @@ type Folder struct {
 	store    objectstore.Store
 	name     string
 	suspects *suspect.Queue
-	// URL is the location of the prefix as query engines see it.
+	// URL is the location of the prefix for query engines.
 	URL string
 }
 
@@ -58,13 +60,13 @@ func (f *Folder) suspectIfFailed(ctx context.Context, path string, err error) {
 
 func (f *Folder) urlOf(path string) string { return f.URL + "/" + path }
 
-// pathOf converts a file's URL to its path within the Folder. It also accepts a URL from before the table was copied to another store.
+// pathOf converts a file's URL to a path within the Folder. The URL may date from before the table was copied to another store.
 func (f *Folder) pathOf(url string) string {
 	_, path, _ := strings.Cut(url, "/"+f.name+"/")
 	return path
 }
 
-// List calls fn for each file, with its path as the key.
+// List calls fn for each file, with the file's path as the key.
 func (f *Folder) List(ctx context.Context, fn func(objectstore.Object) bool) error {
 	return f.store.List(ctx, "", "", fn)
 }
@@ -94,8 +96,8 @@ func (d *Damage) Error() string {
 
 const maxFileBytes = 1 << 30
 
-// Read downloads and verifies a whole file. It returns a *Damage if the file is missing, if every download attempt fails the checksum, or
-// if the file is unreadable (see download).
+// Read downloads and verifies a whole file. The error is a *Damage if the file is missing, if every download attempt fails the checksum, or
+// if the file keeps failing to download in the way that corrupt objects do.
 func (f *Folder) Read(ctx context.Context, path string, expectedSize int64) ([]byte, error) {
 	content := bytes.NewBuffer(make([]byte, 0, expectedSize+bytes.MinRead))
 	var corruption error
@@ -176,7 +178,7 @@ func (o Origin) String() string {
 	return fmt.Sprintf("%08d-%d-%s-%s", o.Version, o.Time.UnixMilli(), o.ClusterID, o.nonce)
 }
 
-// OriginOf parses the origin from a file's name. It reports false for a file that cpnode did not write.
+// OriginOf parses the origin from a file's name. ok is false for a file that cpnode did not write.
 func OriginOf(file string) (o Origin, ok bool) {
 	name, _, _ := strings.Cut(path.Base(file), ".")
 	parts := strings.Split(name, "-")

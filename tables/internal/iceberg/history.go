@@ -18,7 +18,7 @@ func (m *Metadata) SchemaOf(s *Snapshot) *columns.Schema {
 	return m.Schemas[at]
 }
 
-// RemovedBy returns the data files that snapshot s removed from its parent snapshot. It returns a *Damage if the snapshot's manifests do
+// RemovedBy returns the data files that snapshot s removed from its parent snapshot. The error is a *Damage if the snapshot's manifests do
 // not list all removed files, as in a snapshot written below feature level 10.
 func (f *Folder) RemovedBy(ctx context.Context, parent, s *Snapshot) (removed []Entry, _ error) {
 	before, beforeErr := strconv.Atoi(parent.Summary["total-data-files"])

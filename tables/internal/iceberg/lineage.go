@@ -8,7 +8,7 @@ import (
 )
 
 // In format version 3, each commit reserves a range of row ids, and divides the range among its new manifests. The entry of a new data file
-// has no first row id, and inherits that id from its manifest. Later manifests list the file with the id set explicitly.
+// has no first row id, and inherits the id from the manifest. Later manifests list the file with the id set explicitly.
 
 // FormatVersion is a version of Iceberg's table format. A table's version never changes.
 type FormatVersion int
@@ -33,7 +33,7 @@ func (m *Metadata) NextRowID() int64 {
 	return valueOf(m.Current().FirstRowID) + valueOf(m.Current().AddedRows)
 }
 
-// Lineage returns the lineage that the first row of a committed data file inherits, unless the file stores its lineage.
+// Lineage returns the lineage that the first row of a committed data file inherits, unless the file stores lineage.
 func (e *Entry) Lineage() datafile.Lineage {
 	return datafile.Lineage{RowID: valueOf(e.File.FirstRowID), SequenceNumber: e.SequenceNumber}
 }
@@ -49,8 +49,8 @@ func valueOf(optional *int64) int64 {
 // beginLineage gives a new snapshot an empty range of row ids.
 //
 // The range normally begins at the base version's next row id. After a rewind or a restore, however, query engines may have seen versions
-// later than the base. Those versions assigned ids too, and their metadata may be lost. The range then begins at an id derived from the
-// clock. That id grows by 2^20 per millisecond, which is faster than any table assigns ids.
+// later than the base. The later versions assigned ids too, and their metadata may be lost. The range then begins at an id derived from the
+// clock. Such an id grows by 2^20 per millisecond, which is faster than any table assigns ids.
 func (s *Snapshot) beginLineage(base *Table, c *Change) {
 	const idBitsPerMs, maxMs = 20, 1 << 42 // maxMs leaves half of all ids available, whatever the clock shows
 	first := max(base.NextRowID(), c.MinRowID)
@@ -80,7 +80,8 @@ func (s *Snapshot) reserveRowIDs(entries []Entry) int64 {
 	return first
 }
 
-// inheritRowIDs sets the first row ids of a manifest's new files. It returns the manifest's first row id, or nil if there is none.
+// inheritRowIDs sets the first row ids of a manifest's new files, which follow each other from the first row id in the manifest's header.
+// The result is the manifest's first row id, or nil if there is none.
 func inheritRowIDs(header map[string][]byte, entries []Entry) (*int64, error) {
 	text, hasLineage := header[firstRowIDKey]
 	if !hasLineage {

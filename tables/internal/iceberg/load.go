@@ -15,8 +15,8 @@ type Table struct {
 	*Metadata
 	Path      string // the metadata file's path; empty for a table that was never committed
 	Manifests []Manifest
-	// Repaired is set if the metadata file was recovered from the manifest list, or the manifest list from the metadata file. It describes
-	// the missing or corrupt file. The next commit writes both files again.
+	// Repaired is set if the metadata file was recovered from the manifest list, or the manifest list from the metadata file. Repaired
+	// describes the missing or corrupt file. The next commit writes both files again.
 	Repaired *Damage
 }
 
@@ -25,7 +25,7 @@ func NewTable(uuid string, version FormatVersion, schema *columns.Schema) *Table
 	return &Table{Metadata: &Metadata{FormatVersion: version, UUID: uuid, Schemas: []*columns.Schema{schema}}}
 }
 
-// Live returns the manifests that list current files. It omits the manifests that only list files removed by the current snapshot.
+// Live returns the manifests that list current files. A manifest with only removed files is omitted.
 func (t *Table) Live() []Manifest { return live(t.Manifests) }
 
 func live(manifests []Manifest) []Manifest {
@@ -79,7 +79,7 @@ func (f *Folder) ReadMetadata(ctx context.Context, path string) (m *Metadata, re
 }
 
 // Load reads the table version whose metadata file is at path. If either the metadata file or the manifest list is missing or corrupt, Load
-// recovers that file from the other, and sets Table.Repaired.
+// recovers the file from the other, and sets Table.Repaired.
 func (f *Folder) Load(ctx context.Context, path string) (*Table, error) {
 	m, repaired, err := f.ReadMetadata(ctx, path)
 	if err != nil {
@@ -94,7 +94,7 @@ func (f *Folder) Load(ctx context.Context, path string) (*Table, error) {
 	return t, err
 }
 
-// CheckMetadata returns a *Damage if a metadata file, or the manifest list or a manifest of its current snapshot, is missing or corrupt.
+// CheckMetadata returns a *Damage if a metadata file, or the manifest list or a manifest of the current snapshot, is missing or corrupt.
 // Manifests are only checked for existence.
 func (f *Folder) CheckMetadata(ctx context.Context, path string) error {
 	t, err := f.Load(ctx, path)

@@ -45,7 +45,7 @@ type DataFile struct {
 	SplitOffsets []int64              `avro:"split_offsets"`
 	// FirstRowID is set for a data file in version 3, once the file is committed.
 	FirstRowID *int64 `avro:"first_row_id"`
-	// These fields are set for a deletion vector: the URL of its data file, and the byte range of its blob.
+	// These fields are set for a deletion vector: the URL of the data file, and the byte range of the blob.
 	ReferencedURL *string `avro:"referenced_data_file"`
 	BlobOffset    *int64  `avro:"content_offset"`
 	BlobBytes     *int64  `avro:"content_size_in_bytes"`
@@ -69,13 +69,13 @@ type columnStat[T any] struct {
 	Value T     `avro:"value"`
 }
 
-// OpenFile is implemented by *datafile.File. If a method of Folder used that type directly, every package that imports the server would
-// compile Parquet's generic types again.
+// OpenFile is implemented by *datafile.File. If a method of Folder used the concrete type directly, every package that imports the server
+// would compile Parquet's generic types again.
 type OpenFile interface {
 	Close() (*io.SectionReader, datafile.Statistics, error)
 }
 
-// WriteDataFile closes a Parquet file and uploads it. It returns the file's manifest entry for a commit.
+// WriteDataFile closes and uploads a Parquet file, and returns the file's manifest entry for a commit.
 func (f *Folder) WriteDataFile(ctx context.Context, path string, day Day, file OpenFile) (Entry, error) {
 	content, statistics, err := file.Close()
 	if err != nil {
@@ -124,8 +124,8 @@ type partitionSummary struct {
 // Files returns the number of current files that the manifest lists. Removed files do not count.
 func (m *Manifest) Files() int { return int(m.AddedFiles + m.ExistingFiles) }
 
-// IsOpen reports whether the manifest is open, which means that maintenance may still merge its files. Maintenance moves the files that
-// need no more merging to a settled manifest.
+// IsOpen reports whether the manifest is open, which means that maintenance may still merge the manifest's files. Maintenance moves the
+// files that need no more merging to a settled manifest.
 func (m *Manifest) IsOpen() bool { return strings.HasSuffix(m.URL, openSuffix) }
 
 // HasData reports whether the manifest lists data files rather than delete files.
@@ -145,7 +145,8 @@ func (f *Folder) HasMoved(m *Manifest) bool { return !strings.HasPrefix(m.URL, f
 // PathOf returns the path of a manifest.
 func (f *Folder) PathOf(m *Manifest) string { return f.pathOf(m.URL) }
 
-// describeManifest returns the manifest list's item for a manifest. The manifest must have at least one entry.
+// describeManifest returns the manifest list's item for a manifest. The manifest must have at least one entry. isKeyed marks an upsert
+// table, which has no partitions and so no range of days.
 func describeManifest(url string, size int, snapshot *Snapshot, entries []Entry, isKeyed bool) Manifest {
 	m := Manifest{URL: url, Bytes: int64(size), SnapshotID: snapshot.ID, SequenceNumber: snapshot.SequenceNumber}
 	m.MinSequenceNumber = snapshot.SequenceNumber
@@ -177,7 +178,7 @@ func describeManifest(url string, size int, snapshot *Snapshot, entries []Entry,
 	return m
 }
 
-// ReadManifest returns the entries of a manifest's current files. It returns a *Damage if the manifest is missing or corrupt.
+// ReadManifest returns the entries of a manifest's current files. The error is a *Damage if the manifest is missing or corrupt.
 func (f *Folder) ReadManifest(ctx context.Context, m *Manifest) ([]Entry, error) {
 	stored, err := f.readManifest(ctx, f.PathOf(m))
 	entries := stored.entries
@@ -228,7 +229,7 @@ func (f *Folder) readEntries(ctx context.Context, path string) (storedManifest, 
 	return stored, nil
 }
 
-// ReadList returns the manifests of a snapshot. It returns a *Damage if the manifest list is missing or corrupt.
+// ReadList returns the manifests of a snapshot. The error is a *Damage if the manifest list is missing or corrupt.
 func (f *Folder) ReadList(ctx context.Context, s *Snapshot) ([]Manifest, error) {
 	_, manifests, err := f.readList(ctx, f.ListPath(s))
 	return manifests, err
@@ -244,7 +245,7 @@ const (
 	countKey    = "cpnode.manifests"
 )
 
-// readList reads and validates a manifest list. It returns the header's copy of the table's metadata, and the manifests.
+// readList reads and validates a manifest list, and returns the header's copy of the table's metadata, and the manifests.
 func (f *Folder) readList(ctx context.Context, path string) (metadata []byte, _ []Manifest, _ error) {
 	content, err := f.Read(ctx, path, 0)
 	if err != nil {

@@ -27,9 +27,10 @@ type Metadata struct {
 	Location  string            `json:"location"`
 	Schemas   []*columns.Schema `json:"schemas"`   // the current schema is last
 	Snapshots []Snapshot        `json:"snapshots"` // the current snapshot is last
-	// ManifestPaths lists the manifests of the current snapshot, so that a lost manifest list can be rebuilt. Query engines ignore it.
+	// ManifestPaths lists the manifests of the current snapshot, so that a lost manifest list can be rebuilt. Query engines ignore the
+	// member.
 	ManifestPaths []string `json:"cpnode-manifests"`
-	// Progress allows a rewind to this version. Query engines ignore it. It is nil if the topic was deleted.
+	// Progress allows a rewind to this version. Query engines ignore the member. Progress is nil if the topic was deleted.
 	Progress *Progress `json:"cpnode-progress"`
 	Tasks    `json:"-"`
 	Missed   missed.Ledger `json:"-"`
@@ -91,7 +92,7 @@ func (m *Metadata) partitionFields() string {
 	return dayFields
 }
 
-// Encode returns the metadata as Iceberg specifies it.
+// Encode returns the metadata in Iceberg's JSON format.
 func (m *Metadata) Encode() ([]byte, error) { return json.Marshal(m.members()) }
 
 // encodeFile returns the content of the metadata file. The file is compressed with gzip, because each version repeats a day's snapshots. A
@@ -116,8 +117,9 @@ func (m *Metadata) encodeFile() ([]byte, error) {
 	return compressed.Bytes(), err
 }
 
-// ownMembers returns the JSON members that Iceberg specifies, plus the member cpnode-state. That member holds what a broker needs to
-// continue writing the table: column notes, task progress and the counts of missed rows.
+// ownMembers returns the JSON members that Iceberg specifies, plus the member cpnode-state. cpnode-state holds what a broker needs to
+// continue writing the table: the column properties that Iceberg cannot express (Notes), the progress of rewrites and erasures (Tasks), and
+// the counts of missing or incomplete rows (Missed).
 func (m *Metadata) ownMembers() object {
 	members := m.members()
 	hasState := m.Tasks != (Tasks{}) || !reflect.ValueOf(m.Missed).IsZero()
@@ -189,8 +191,8 @@ func DeclaredTypesOf(properties map[string]string) map[int]string {
 	return types
 }
 
-// properties returns the table's Iceberg properties, which include the declared types and a summary of the missed rows, which are the rows
-// that are missing or incomplete.
+// properties returns the table's Iceberg properties, which include the types declared in table.column.types, the number of offsets deleted
+// before the table was created, and a summary of the missing or incomplete rows.
 func (m *Metadata) properties() object {
 	properties := object{"write.parquet.compression-codec": "zstd", "gc.enabled": "false"}
 	if types := m.Schema().DeclaredTypes(); len(types) > 0 {
@@ -220,7 +222,7 @@ func (m *Metadata) properties() object {
 	return properties
 }
 
-// DecodeMetadata parses a metadata file, which may be compressed. It is the reverse of Encode.
+// DecodeMetadata parses a metadata file, which may be compressed. DecodeMetadata is the reverse of Encode.
 func DecodeMetadata(content []byte) (*Metadata, error) {
 	content, err := decompress(content)
 	if err != nil {
@@ -249,7 +251,7 @@ func DecodeMetadata(content []byte) (*Metadata, error) {
 	return m, nil
 }
 
-// decompress decompresses content if it is in gzip format, and otherwise returns content unchanged.
+// decompress decompresses gzip content, and returns any other content unchanged.
 func decompress(content []byte) ([]byte, error) {
 	const gzipMagic = "\x1f\x8b"
 	if !bytes.HasPrefix(content, []byte(gzipMagic)) {

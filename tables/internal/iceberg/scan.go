@@ -13,7 +13,7 @@ import (
 	"github.com/cpnode/cpnode/tables/internal/datafile"
 )
 
-// Row is a row of a data file. It contains only the selected columns that exist in the file.
+// Row is a row of a data file. A Row contains only the selected columns that exist in the file.
 type Row struct {
 	Position int64
 	Type     *datum.Type
@@ -45,7 +45,8 @@ func (f *Folder) Scan(
 	return err
 }
 
-// scan is Scan without the report of a missing or corrupt file.
+// scan is Scan without the report of a missing or corrupt file. Scan reads the selected columns of a data file, and calls visit for each
+// selected row.
 func (f *Folder) scan(
 	ctx context.Context, file *DataFile, selected *columns.Column, rows datafile.Selection, visit func(*Row) error,
 ) error {
@@ -70,7 +71,7 @@ func (f *Folder) scan(
 	return err
 }
 
-// FilledColumns returns the ids of the selected columns in which at least one of the given rows of a data file has a value.
+// FilledColumns returns the ids of the selected columns in which any of the given rows of a data file has a value.
 func (f *Folder) FilledColumns(ctx context.Context, file *DataFile, selected *columns.Column, rows *datafile.Positions) ([]int, error) {
 	filled := map[int]bool{}
 	err := f.Scan(ctx, file, selected, datafile.Selection{Only: rows}, func(row *Row) error {
@@ -80,7 +81,7 @@ func (f *Folder) FilledColumns(ctx context.Context, file *DataFile, selected *co
 	return slices.Collect(maps.Keys(filled)), err
 }
 
-// collectFilled adds to filled the id of each column that has a value within v.
+// collectFilled adds to filled the id of each column with a value within v.
 func collectFilled(t *datum.Type, v *datum.Value, filled map[int]bool) {
 	for i := range v.Items {
 		if v.Items[i].Present {
@@ -91,8 +92,8 @@ func collectFilled(t *datum.Type, v *datum.Value, filled map[int]bool) {
 	}
 }
 
-// AsDamage converts an error from reading a datafile.Source to a *Damage if the file is missing, truncated or corrupt. It returns any other
-// error unchanged.
+// AsDamage converts an error from reading a datafile.Source to a *Damage if the file is missing, truncated or corrupt. Any other error is
+// returned unchanged.
 func AsDamage(file *DataFile, err error) error {
 	if errors.Is(err, datafile.ErrInvalid) || errors.Is(err, objectstore.ErrNotFound) || errors.Is(err, objectstore.ErrShort) {
 		return &Damage{file.Path, err}

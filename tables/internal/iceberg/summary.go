@@ -49,8 +49,8 @@ func summarize(c *Change, manifests []Manifest, deleteBytes int64) map[string]st
 	return summary
 }
 
-// deleteBytes returns the total size of the table's delete files after a change. It has to read a manifest only for the few commits that
-// keep an existing delete manifest.
+// deleteBytes returns the total size of the table's delete files after a change. A manifest is read only for the few commits that keep an
+// existing delete manifest.
 func (f *Folder) deleteBytes(ctx context.Context, c *Change) (int64, error) {
 	_, deletes := byContent(c.Open)
 	for _, m := range live(c.Kept) {
@@ -84,7 +84,7 @@ func sumOf(entries []Entry) (sum store.TableTotals) {
 	return sum
 }
 
-// AddTo adds a data file to its table's totals if sign is 1, and subtracts the file if sign is -1.
+// AddTo adds a data file to the table's totals if sign is 1, and subtracts the file if sign is -1.
 func (e *Entry) AddTo(totals *store.TableTotals, sign int64) {
 	totals.Files += sign
 	totals.Rows += sign * e.LiveRows()

@@ -28,8 +28,8 @@ type Tasks struct {
 	Emptied *Emptied `json:"emptied,omitempty"`
 }
 
-// Emptied lists the columns in which erased rows had values. The next rewrite drops such a column if the column is empty, because its name
-// may be personal data. An Emptied is immutable.
+// Emptied lists the columns in which erased rows had values. The next rewrite drops such a column if the column is empty, because the
+// column's name may be personal data. An Emptied is immutable.
 type Emptied struct {
 	// Through is the last erasure that Columns covers, or that was followed by a rewrite.
 	Through int64 `json:"through,omitempty"`
@@ -38,15 +38,15 @@ type Emptied struct {
 	IsIncomplete bool `json:"incomplete,omitempty"`
 }
 
-// MayHaveEmptied reports whether a row that was erased since the last rewrite may have had a value in a primitive column.
+// MayHaveEmptied reports whether a row erased since the last rewrite may have had a value in a primitive column.
 func (t *Tasks) MayHaveEmptied(id int) bool {
 	e := cmp.Or(t.Emptied, &Emptied{})
 	// If some erasure did not record its columns, any column may be affected.
 	return e.IsIncomplete || e.Through < t.Erased || slices.Contains(e.Columns, id)
 }
 
-// BeginNamingEmptied prepares t.Emptied to record the columns in which the rows of a new erasure have values. It marks the list as
-// incomplete if an earlier erasure recorded no columns. Call it right after the erasure has begun.
+// BeginNamingEmptied prepares t.Emptied to record the columns in which the rows of a new erasure have values. The list is marked as
+// incomplete if an earlier erasure recorded no columns. Call BeginNamingEmptied right after the erasure has begun.
 func (t *Tasks) BeginNamingEmptied() {
 	e := *cmp.Or(t.Emptied, &Emptied{})
 	e.IsIncomplete = e.IsIncomplete || e.Through < t.Erased
@@ -67,8 +67,8 @@ func (t *Tasks) IsErasing() bool { return t.Erased < t.Erasing }
 // IsRewriting reports whether a rewrite has begun and not ended.
 func (t *Tasks) IsRewriting() bool { return t.RedoBelow != 0 && !t.IsErasing() }
 
-// Search is the progress of an erasure. An erasure first searches the table's current files in path order. Then it searches the history,
-// which consists of the files that the retained snapshots removed.
+// Search is the progress of an erasure. An erasure first searches the table's current files in path order. Then the erasure searches the
+// history, which consists of the files that the retained snapshots removed.
 type Search struct {
 	After       string `json:"after,omitempty"` // the last current file that was searched
 	IsInHistory bool   `json:"in-history,omitempty"`

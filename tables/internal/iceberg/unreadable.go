@@ -8,7 +8,7 @@ import (
 )
 
 // download retries a request that reads a file. If the request keeps failing, download diagnoses the failure, and returns a *Damage if the
-// store fails the way it does for corrupt objects. An inaccessible file may be intact, so it causes an ordinary error.
+// store fails the way it does for corrupt objects. An inaccessible file may be intact, and so causes an ordinary error.
 func (f *Folder) download(ctx context.Context, path string, size int64, request func(context.Context) error) error {
 	failures := 0
 	return retry(ctx, size, func(attempt context.Context) error {

@@ -54,7 +54,7 @@ func inheritedBy(path string) (inherited []Origin) {
 // Versions lists the paths of metadata files, newest first. A listed file may never have been committed, but each describes a whole table.
 type Versions []string
 
-// VersionsUpTo lists the metadata file at path and the metadata files of the earlier versions that it may descend from.
+// VersionsUpTo lists the metadata file at path and the metadata files of all possible ancestors.
 func (f *Folder) VersionsUpTo(ctx context.Context, path string) (versions Versions, _ error) {
 	current, _ := OriginOf(path)
 	// ends holds the last ancestor from each cluster: from the clusters before each restore, and from the cluster that wrote path.

@@ -1,10 +1,12 @@
 // Package infer infers the type of plain JSON records, which have no schema. Each record is parsed twice: first an Inference observes the
-// record, and later a reader from that Inference decodes the record. The first several records with a field therefore determine the field's
-// type together.
+// record, and later a reader from the same Inference decodes the record. The first several records with a field therefore determine the
+// field's type together.
 //
-// A JSON member whose values have incompatible types gets several variants, each of which becomes a field. A node is fixed once a reader
-// includes it, and its kind can then no longer be widened. Spellings are names that differ only in case or separators, such as amount and
-// Amount. A taker is a member with a user-declared type, which receives the values of all spellings of its name. Kind 0 stands for null.
+// A JSON member whose values have incompatible types gets several variants, each of which becomes a field. A node is the inferred type of
+// one variant or list element. A node is fixed once a reader includes it, and the node's kind can then no longer be widened. Spellings are
+// names that differ only in case or separators, such as amount and Amount. A taker is a member with a user-declared type, which receives
+// the values of all spellings of the member's name. A declared field is pending until the field has a column. Kind 0 stands for null. The
+// scanner's begin returns the kind of the next value, and consumes only a primitive value.
 package infer
 
 import (
@@ -56,7 +58,7 @@ func (in *Inference) Observe(record []byte) {
 	}
 }
 
-// observeRecord scans a record once. A record that is not an object is observed as a single member named value.
+// observeRecord scans a record once. A non-object record is observed as a single member named value.
 func (in *Inference) observeRecord(record []byte) {
 	in.isValid = false
 	in.reset(record)
@@ -68,8 +70,8 @@ func (in *Inference) observeRecord(record []byte) {
 	in.observeMember(in.root, []byte(wholeValue), position{object: in.objects})
 }
 
-// mayChange reports whether the current record is valid JSON and so may change the type. It must be called before each change, and discards
-// the cached reader. Validation is deferred until this point, because most records change nothing.
+// mayChange reports whether the current record is valid JSON and so may change the type. mayChange must be called before each change, and
+// discards the cached reader. Validation is deferred until this point, because most records change nothing.
 func (in *Inference) mayChange() bool {
 	in.isValid = in.isValid || jsontext.Value(in.text).IsValid(lenient)
 	if !in.isValid || in.failed {
@@ -83,7 +85,7 @@ func (in *Inference) mayChange() bool {
 // position holds a value's nesting depth, the number of enclosing lists, and the number of the enclosing object.
 type position struct{ depth, lists, object int }
 
-// allowed returns the kind that a value gets at a position: its own kind, or JSON if the value is nested too deeply.
+// allowed returns the kind that a value gets at a position: the given kind, or JSON if the value is nested too deeply.
 func (p position) allowed(kind datum.Kind) datum.Kind {
 	isTooDeep := p.depth >= datum.MaxDepth && (kind == datum.Struct || kind == datum.List)
 	hasTooManyLists := kind == datum.List && p.lists >= datum.MaxCollections
@@ -104,12 +106,12 @@ func (in *Inference) observeObject(n *node, at position) {
 	in.recordTogether(n, at.object)
 }
 
-// observeMember consumes the value of one member, and extends parent to hold the value. It also records which object had the member, in
-// order to detect objects that have two spellings of a name.
+// observeMember consumes the value of one member, and extends parent to hold the value. observeMember also records which object had the
+// member, in order to detect objects with two spellings of a name.
 func (in *Inference) observeMember(parent *node, name []byte, at position) {
 	kind, _ := in.begin()
 	variants := parent.byName[string(name)]
-	// A name without its own member may be a spelling of a declared field, which then takes the value.
+	// A name without a member may be a spelling of a declared field, which then takes the value.
 	var spelling string
 	if variants == nil && kind != 0 {
 		if taker := parent.takerOf(string(name)); taker != string(name) {
@@ -145,7 +147,7 @@ func (in *Inference) observeVariant(parent *node, name []byte, variants []*node,
 		in.skip(kind)
 		return
 	}
-	// Add this variant even at the column limit, because it would otherwise be created again for each record.
+	// Add this variant even at the column limit, because the variant would otherwise be created again for each record.
 	if wider := in.observeValue(n, kind, at); wider != n {
 		parent.add(string(name), wider, false)
 	}
@@ -153,7 +155,8 @@ func (in *Inference) observeVariant(parent *node, name []byte, variants []*node,
 
 func (n *node) kindOf() datum.Kind { return n.kind }
 
-// extend widens or adds a variant for a value that no existing variant of its member can hold. It returns nil if the value gets no variant.
+// extend widens or adds a variant for a value that no existing variant of the member can hold. The result is nil if the value gets no
+// variant: because of the column limit, a long name, a declared type or invalid JSON.
 func (in *Inference) extend(parent *node, name []byte, kind datum.Kind) *node {
 	field := parent.declarations.Find(string(name))
 	isDeclared := field.IsPending() && field.Name == string(name)
@@ -161,7 +164,7 @@ func (in *Inference) extend(parent *node, name []byte, kind datum.Kind) *node {
 		return nil
 	}
 	variants := parent.byName[string(name)]
-	// A member that has had only integers is widened to a double in place, unless a column may already exist for it.
+	// A member that has had only integers is widened to a double in place, unless a column may already exist for the member.
 	whole := slices.IndexFunc(variants, func(n *node) bool { return n.kind == datum.Long })
 	isFirstFraction := whole >= 0 && kind == datum.Double
 	canWiden := isFirstFraction && !variants[whole].isFixed
@@ -169,11 +172,13 @@ func (in *Inference) extend(parent *node, name []byte, kind datum.Kind) *node {
 		variants[whole].kind = kind
 		return variants[whole]
 	}
+	// With JoinsNumbers, the table later replaces the integer column with the double column, so the column limit does not apply.
 	hasRoom := in.columnsLeft > 0 || (isFirstFraction && in.JoinsNumbers)
 	fits := hasRoom && len(name) <= maxNameBytes
 	if !fits || !in.mayChange() {
 		return nil
 	}
+	// A struct is not a primitive column, so the first structs do not count against the limit.
 	if kind == datum.Struct && in.freeStructs > 0 {
 		in.freeStructs--
 	} else {
@@ -181,15 +186,15 @@ func (in *Inference) extend(parent *node, name []byte, kind datum.Kind) *node {
 	}
 	n := newNode(kind, field)
 	if isDeclared && field.Type != nil {
-		// A declared column receives its values as JSON text, and converts that text itself.
+		// A declared column receives JSON text, and converts the text.
 		n = &node{kind: datum.JSON}
 	}
 	parent.add(string(name), n, isDeclared)
 	return n
 }
 
-// observeValue observes a value for which begin has been called. It returns n, or a new, wider list if n is a fixed list that cannot hold
-// the elements.
+// observeValue observes a value for which begin has been called. The result is n, or a new, wider list if n is a fixed list that cannot
+// hold the elements.
 func (in *Inference) observeValue(n *node, kind datum.Kind, at position) *node {
 	switch n.kind {
 	case datum.Struct:
@@ -210,7 +215,7 @@ func (in *Inference) observeValue(n *node, kind datum.Kind, at position) *node {
 	return n
 }
 
-// observeElement observes a list element. It returns n, or the wider node that replaces n.
+// observeElement observes a list element, and returns n, or the wider node that replaces n.
 func (in *Inference) observeElement(n *node, at position) *node {
 	kind, _ := in.begin()
 	if kind == 0 {

@@ -11,7 +11,7 @@ type node struct {
 	kind    datum.Kind // 0 for a list's element until an element has been seen
 	isFixed bool
 	element *node
-	// A name has several variants if its values have several types. A value is stored in the first variant that can hold it.
+	// A name with values of several types has several variants. A value is stored in the first suitable variant.
 	members []member
 	byName  map[string][]*node
 	// declarations holds the declared fields within a struct, or within the elements of a list.
@@ -29,7 +29,7 @@ type member struct {
 }
 
 // fixedNode returns the fixed node for an existing column's type, or nil if JSON has no such type. A column with a declared type receives
-// its values as JSON text, and converts that text itself.
+// JSON text, and converts the text.
 func fixedNode(t *datum.Type, declarations *declared.Field) *node {
 	n := &node{kind: t.Kind, isFixed: true, declarations: declarations}
 	if declared.Is(t.Semantic) {
@@ -63,7 +63,7 @@ func newNode(kind datum.Kind, declarations *declared.Field) *node {
 	return n
 }
 
-// add adds child as a variant of the struct's member with this name. takesAnySpelling makes a new member the taker of its spellings.
+// add adds child as a variant of the struct's member with this name. takesAnySpelling makes a new member the taker of the name's spellings.
 func (n *node) add(name string, child *node, takesAnySpelling bool) {
 	if n.byName == nil {
 		n.byName = map[string][]*node{}

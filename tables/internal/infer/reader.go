@@ -16,8 +16,8 @@ import (
 // maxValues limits the values decoded from one record. Even an empty object takes one value for every field of its type.
 const maxValues = 1 << 20
 
-// Reader returns a reader for the records observed so far. It returns the same reader as long as the type is unchanged. A member without a
-// field, such as an array that has never had an element, is stored in the Rest field of its struct.
+// Reader returns a reader for the records observed so far. The reader stays the same as long as the type is unchanged. A member without a
+// field, such as an array that has never had an element, is stored in the Rest field of the enclosing struct.
 func (in *Inference) Reader() datum.Reader {
 	if in.reader == nil {
 		in.reader = in.root.structReader("")
@@ -35,7 +35,7 @@ type reader struct {
 	takers  map[string]string // see spellings.takers
 }
 
-// fix returns the reader for a node, and marks the node as fixed. It returns nil if the node has had no primitive value yet.
+// fix returns the reader for a node, and marks the node as fixed. The result is nil if the node has had no primitive value yet.
 func (n *node) fix(name string) (r *reader) {
 	switch n.kind {
 	case 0:
@@ -54,7 +54,7 @@ func (n *node) fix(name string) (r *reader) {
 	return r
 }
 
-// structReader returns the reader for a struct node, and marks its members as fixed. The struct's type has a field for each variant that
+// structReader returns the reader for a struct node, and marks the members as fixed. The struct's type has a field for each variant that
 // has had a primitive value, and a last field, Rest, for all other members as JSON.
 func (n *node) structReader(name string) *reader {
 	r := &reader{name: name, typ: datum.Of(datum.Struct), byName: map[string][]*reader{}}
@@ -84,7 +84,7 @@ type reading struct {
 
 var readings = sync.Pool{New: func() any { return &reading{} }}
 
-// Read decodes a JSON record as a struct. A record that is not an object is decoded as a single member named value.
+// Read decodes a JSON record as a struct. A non-object record is decoded as a single member named value.
 func (r *reader) Read(record []byte, a *datum.Arena) (datum.Value, error) {
 	s := readings.Get().(*reading)
 	defer s.release()
@@ -107,7 +107,7 @@ func (r *reader) Read(record []byte, a *datum.Arena) (datum.Value, error) {
 	return v, nil
 }
 
-// release returns s to the pool, after dropping its references to the record and the arena.
+// release returns s to the pool, after dropping the references to the record and the arena.
 func (s *reading) release() {
 	const maxStack = 4096
 	s.reset(nil)
@@ -127,7 +127,7 @@ func (s *reading) object(r *reader) datum.Value {
 }
 
 // member decodes the value of one member into fields, the values of the enclosing struct. If no variant can hold the value, the member is
-// added to the last field, Rest.
+// added to the last field, Rest, which holds such members as a JSON object.
 func (s *reading) member(parent *reader, name []byte, fields []datum.Value) {
 	kind, text := s.begin()
 	if kind == 0 {
@@ -198,8 +198,8 @@ func (s *reading) convert(r *reader, kind datum.Kind, text []byte) datum.Value {
 	return datum.Bytes(s.whole(text))
 }
 
-// list decodes a JSON array. An element that does not fit the element type becomes null, and is reported as a loss. The elements are
-// collected on s.stack, because their number is not known in advance.
+// list decodes a JSON array. An element of an incompatible type becomes null, and is reported as a loss. The elements are collected on
+// s.stack, because their number is not known in advance.
 func (s *reading) list(element *reader) datum.Value {
 	from := len(s.stack)
 	for s.enter(); s.more(); {

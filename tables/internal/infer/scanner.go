@@ -12,8 +12,8 @@ import (
 	"github.com/cpnode/cpnode/internal/datum"
 )
 
-// lenient allows duplicate names, and unpaired surrogates such as JavaScript produces when it cuts an emoji in half. The reader reports
-// both as losses.
+// lenient allows duplicate names, and unpaired surrogates such as JavaScript produces by cutting an emoji in half. The reader reports both
+// as losses.
 var lenient = json.JoinOptions(jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
 
 const byteOrderMark = "\uFEFF"
@@ -56,8 +56,8 @@ func (s *scanner) value() []byte {
 	return s.text[end-len(v) : end : end]
 }
 
-// begin returns the kind of the next value, or 0 for null. It consumes a primitive value and returns the value's text, but does not consume
-// an object or an array.
+// begin returns the kind of the next value, or 0 for null. begin consumes a primitive value and returns the value's text, but does not
+// consume an object or an array.
 func (s *scanner) begin() (datum.Kind, []byte) {
 	switch s.PeekKind() {
 	case '{':
@@ -108,7 +108,7 @@ func (s *scanner) enter() {
 	s.check(err)
 }
 
-// more reports whether the object or array has another item. If not, it consumes the closing bracket.
+// more reports whether the object or array has another item. If not, more consumes the closing bracket.
 func (s *scanner) more() bool {
 	if s.failed {
 		return false

@@ -41,15 +41,17 @@ func (s *spellings) isAlternative(name string) bool {
 	return slices.Contains(s.repeated, key) && !s.together[key]
 }
 
-// takerOf returns the member that receives the values of a name that has no member of its own. That member may not exist yet.
+// takerOf returns the member that receives the values of a name without a member: the declared field with another spelling of the name, or
+// else the name itself. The member may not exist yet.
 func (n *node) takerOf(name string) string {
+	// A record had both this name and the taker, so the name is a different field.
 	if n.spellings.separate[name] {
 		return name
 	}
 	field := n.declarations.Find(name)
 	if len(n.spellings.takers) > 0 {
 		taker, exists := n.spellings.takers[declared.SpellingKey(name)]
-		// If the user has declared this spelling separately, it gets its own member.
+		// If the user has declared this spelling separately, the spelling gets a separate member.
 		isAnotherDeclaration := field.IsPending() && field != n.declarations.Find(taker)
 		if exists && !isAnotherDeclaration {
 			return taker
@@ -62,7 +64,8 @@ func (n *node) takerOf(name string) string {
 }
 
 // recordFilled records that a member has a value in an object. spelling is the name used in the object, or "" for the member's own name. If
-// the object also has a value for another spelling, the two are different fields, and the record must be observed again.
+// the object also has a value for another spelling, the two are different fields, and the record must be observed again. first is the
+// member's first variant, and object is the object's number.
 func (in *Inference) recordFilled(parent, first *node, object int, spelling string) {
 	if first.filledIn == object && first.filledAs != spelling && in.mayChange() {
 		other := spelling
@@ -76,7 +79,7 @@ func (in *Inference) recordFilled(parent, first *node, object int, spelling stri
 	first.filledAs = spelling
 }
 
-// recordTogether runs at the end of an object. It records each name that the object had in two spellings, because such spellings are
+// recordTogether runs at the end of an object, and records each name that the object had in two spellings, because such spellings are
 // different fields. object is the object's number.
 func (in *Inference) recordTogether(n *node, object int) {
 	for _, key := range n.spellings.repeated {

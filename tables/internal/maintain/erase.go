@@ -21,8 +21,8 @@ type Erasure struct {
 	bytes     int64
 }
 
-// Add adds the rows to erase from a file that manifest m lists. It reports false, and adds nothing, if the pass is full and the file must
-// wait for the next pass.
+// Add adds the rows to erase from a file that manifest m lists. The result is false, and nothing is added, if the pass is full and the file
+// must wait for the next pass. The limits cover the files' bytes, the number of files, and the entries in the files' manifests (listed).
 func (e *Erasure) Add(rules *Rules, m *iceberg.Manifest, file *iceberg.DataFile, rows *datafile.Positions) bool {
 	listed := e.listed
 	if !e.manifests[m.URL] {
@@ -48,7 +48,8 @@ func (e *Erasure) Add(rules *Rules, m *iceberg.Manifest, file *iceberg.DataFile,
 func (e *Erasure) IsEmpty() bool { return len(e.rows) == 0 }
 
 // Erase runs a pass that replaces the erasure's files with copies that omit the erased rows. All other files keep their content and their
-// sequence numbers. The result has More set if files with deleted rows remain to be replaced.
+// sequence numbers. With e.TakesDeleted, the files with deleted rows are replaced too. The result has More set if files with deleted rows
+// remain to be replaced.
 func Erase(ctx context.Context, job *Job, e *Erasure) (Result, error) {
 	p := newRedoPass(job)
 	if _, err := p.readManifests(ctx, func(m *iceberg.Manifest) bool { return e.manifests[m.URL] }); err != nil {

@@ -28,7 +28,7 @@ func (m *merge) bytes() (sum int64) {
 	return sum
 }
 
-// runMerges runs the merges and sets the output of each. It runs one merge at a time, and uploads finished files in the background.
+// runMerges runs the merges in sequence, and sets the output of each merge. Finished files are uploaded in the background.
 func (p *pass) runMerges(ctx context.Context, merges []*merge) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -53,7 +53,7 @@ func (p *pass) runMerges(ctx context.Context, merges []*merge) error {
 	return cmp.Or(err, uploads.Wait())
 }
 
-// download is an input file that is being prefetched. done is closed when source, omitted and err are set.
+// download is a prefetch of an input file. done is closed when source, omitted and err are set.
 type download struct {
 	*file
 	done    chan struct{}
@@ -90,7 +90,7 @@ func (p *pass) download(ctx context.Context, merges []*merge) <-chan *download {
 }
 
 // read collects the file's deleted and erased rows, and downloads the file. A file larger than maxBytes is not downloaded here: the merge
-// fetches it one row group at a time.
+// fetches the file one row group at a time.
 func (d *download) read(ctx context.Context, folder *iceberg.Folder, maxBytes int64) (err error) {
 	d.omitted, err = folder.ReadDeletes(ctx, &d.Entry)
 	if err != nil {
@@ -108,7 +108,7 @@ func (d *download) read(ctx context.Context, folder *iceberg.Folder, maxBytes in
 	return err
 }
 
-// append waits for a download, and copies its remaining rows into the merged file. d is nil if ctx has ended.
+// append waits for a download, and copies the rows that are neither deleted nor erased into the merged file. d is nil if ctx has ended.
 func (p *pass) append(ctx context.Context, m *merge, merged *datafile.File, d *download) error {
 	if d == nil {
 		return ctx.Err()

@@ -51,9 +51,10 @@ func newPass(job *Job) *pass {
 }
 
 // Run runs one maintenance pass. If the pass fails with an *iceberg.Damage, the caller can add the file to Rules.Damaged, and the next pass
-// skips that file.
+// skips the file.
 func Run(ctx context.Context, job *Job) (Result, error) {
 	p := newPass(job)
+	// A commit is needed even without merges if the metadata needs a repair, the table's URL has changed, or snapshots have expired.
 	p.changed = job.needsCommit(job.Folder, job.Table)
 	if job.Table.Schema().IsKeyed {
 		return p.compact(ctx)
@@ -72,8 +73,9 @@ func Run(ctx context.Context, job *Job) (Result, error) {
 	return p.result(), nil
 }
 
-// readManifests reads the oldest wanted manifests into the pass, up to maxReadFiles files, and drops the files of expired days. It returns
-// the number of files read.
+// readManifests reads the oldest wanted manifests into the pass, up to maxReadFiles files, and drops the files of expired days. The result
+// is the number of files read. Manifests known to be missing or corrupt (Damaged) are skipped. p.more is set if a wanted manifest must wait
+// for the next pass.
 func (p *pass) readManifests(ctx context.Context, wanted func(*iceberg.Manifest) bool) (files int, _ error) {
 	if p.Table.Schema().IsKeyed {
 		return p.readAllFiles(ctx)
@@ -112,7 +114,7 @@ func (p *pass) readManifests(ctx context.Context, wanted func(*iceberg.Manifest)
 	return files, nil
 }
 
-// add adds a file to the pass, or removes the file from the table if retention has expired its day.
+// add adds a file to the pass, or removes the file from the table if retention has expired the file's day.
 func (p *pass) add(f *file) {
 	day := f.File.Partition.Day
 	if day < p.FirstDay {
@@ -129,7 +131,7 @@ func (p *pass) remove(f *file) {
 }
 
 // finishedDays returns, in order, the days other than today that have open files and expect no more files. If hasManyOpenFiles is set, a
-// day counts as finished even if it has recent files.
+// day counts as finished even with files newer than QuietFor.
 func (p *pass) finishedDays(hasManyOpenFiles bool) (finished []iceberg.Day) {
 	isOpen := func(f *file) bool { return !f.settled }
 	isRecent := func(f *file) bool { return !f.settled && !p.isQuiet(f) }
@@ -142,8 +144,8 @@ func (p *pass) finishedDays(hasManyOpenFiles bool) (finished []iceberg.Day) {
 	return finished
 }
 
-// readSettledManifests reads settled manifests if the pass is going to settle files. It reads the manifests that may list an earlier small
-// file of a finished day, and the manifests that are less than half full.
+// readSettledManifests reads settled manifests if the pass is going to settle files: the manifests that may list an earlier small file of a
+// finished day, and the manifests less than half full. The pass can then merge the small files, and fill the manifests.
 func (p *pass) readSettledManifests(ctx context.Context, finished []iceberg.Day) error {
 	settles := len(finished) > 0
 	for _, files := range p.byDay {
@@ -161,14 +163,14 @@ func (p *pass) readSettledManifests(ctx context.Context, finished []iceberg.Day)
 	return err
 }
 
-// mergeAll runs the merges that are due and fit into one pass, and settles the files that need no more merging.
+// mergeAll runs the due merges that fit into one pass, and settles the files that need no more merging.
 func (p *pass) mergeAll(ctx context.Context, finished []iceberg.Day) error {
 	var merges []*merge
 	bytesLeft := p.FileBytes
 	filesLeft := maxMergedFiles
 	for _, day := range slices.Sorted(maps.Keys(p.byDay)) {
 		_, isFinished := slices.BinarySearch(finished, day)
-		// A small file that is already settled is merged again only when its day is finished.
+		// An already settled small file is merged again only when the file's day is finished.
 		small := slices.DeleteFunc(slices.Clone(p.byDay[day]), func(f *file) bool { return !p.isSmall(f) || (f.settled && !isFinished) })
 		m := &merge{day: day, inputs: pick(small, isFinished, p.FileBytes, maxMergedFiles)}
 		if m.bytes() > bytesLeft || len(m.inputs) > filesLeft {
@@ -203,7 +205,7 @@ func (p *pass) mergeEach(ctx context.Context, merges []*merge) error {
 	return nil
 }
 
-// replace swaps the inputs of a finished merge for its output.
+// replace swaps the inputs of a finished merge for the merge's output.
 func (p *pass) replace(m *merge) {
 	for _, input := range m.inputs {
 		p.remove(input)

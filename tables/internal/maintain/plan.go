@@ -1,12 +1,14 @@
-// Package maintain keeps queries and commits of a table cheap: it merges small files and manifests, and drops expired days.
+// Package maintain keeps queries and commits of a table cheap. The package merges small files and manifests, and drops expired days.
 //
 // A pass is one unit of maintenance, and results in at most one commit. Each commit of new rows adds an open manifest. A pass reads the
 // open manifests, and settles each file that needs no more merging by moving the file to a settled manifest. The cost of a pass therefore
 // depends on what was added since the last pass, and not on the size of the table.
 //
-// A table is partitioned by day, and a past day is finished once it expects no more files. An upsert table (IsKeyed) keeps the latest row
-// for each key, and is not partitioned. A rewrite replaces all data files, and an erasure removes the rows with certain keys or values.
-// Both tasks also run as passes, which redo (replace) the files that existed when the task began.
+// A table is partitioned by day, and a past day is finished once the day expects no more files. An upsert table (IsKeyed) keeps the latest
+// row for each key, and is not partitioned. A rewrite replaces all data files, and an erasure removes the rows with certain keys or values.
+// Both tasks also run as passes, which redo (replace) the files that existed when the task began. Those files have a sequence number below
+// RedoBelow. A file is small below half of FileBytes, the target size of a merged file. Damaged lists the missing or corrupt files, and a
+// pass sets more if work remains.
 package maintain
 
 import (
@@ -37,13 +39,13 @@ const (
 // Rules holds the settings that govern a table's maintenance.
 type Rules struct {
 	Now time.Time
-	// FileBytes is the target size of a merged file. A file below half that size counts as small.
+	// FileBytes is the target size of a merged file. A file below half the target size counts as small.
 	FileBytes int64
 	// FirstDay is the oldest day that retention keeps.
 	FirstDay iceberg.Day
 	// ExpireBefore is the time before which snapshots are expired.
 	ExpireBefore time.Time
-	// Damaged holds the paths of missing or corrupt files. A pass leaves those files unchanged.
+	// Damaged holds the paths of missing or corrupt files. A pass leaves such files unchanged.
 	Damaged map[string]bool
 	// RedoBelow is the sequence number below which files are waiting for a rewrite or an erasure. Such files must not be merged, because
 	// the merged file would get a newer sequence number and be skipped by the task.
@@ -52,7 +54,8 @@ type Rules struct {
 
 func (r *Rules) today() iceberg.Day { return iceberg.DayOf(r.Now.UnixMilli()) }
 
-// mustRewrite reports whether a manifest must be rewritten even if it is settled, because it lists an expired day or the table has moved.
+// mustRewrite reports whether a manifest must be rewritten even if settled, because the manifest lists an expired day or the table has
+// moved.
 func (r *Rules) mustRewrite(folder *iceberg.Folder, m *iceberg.Manifest) bool {
 	first, _ := m.Days()
 	return first < r.FirstDay || folder.HasMoved(m)
@@ -115,7 +118,7 @@ func (r *Rules) isQuiet(f *file) bool {
 }
 
 // pick chooses small files of one day to merge into one file, within maxBytes and maxFiles. Until the day is finished, pick excludes a file
-// that is larger than the other chosen files together. A row is therefore rewritten only a few times.
+// larger than the other chosen files together. A row is therefore rewritten only a few times.
 func pick(small []*file, finished bool, maxBytes int64, maxFiles int) []*file {
 	slices.SortFunc(small, func(a, b *file) int { return cmp.Compare(a.File.Bytes, b.File.Bytes) })
 	var count int

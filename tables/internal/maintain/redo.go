@@ -51,7 +51,7 @@ func newRedoPass(job *Job) *pass {
 	return p
 }
 
-// beginRedo starts a pass, and returns some of the files with a sequence number below Rules.RedoBelow. It sets the pass's more field if
+// beginRedo starts a pass, and returns some of the files with a sequence number below Rules.RedoBelow. The pass's more field is set if
 // there are other such files.
 func beginRedo(ctx context.Context, job *Job) (_ *pass, old []*file, _ error) {
 	p := newRedoPass(job)

@@ -6,11 +6,11 @@ import (
 	"slices"
 )
 
-// An upsert table is compacted once 1/maxWaste of its bytes belong to deleted rows. Each such merge must free at least that share of the
-// bytes that it reads. A per-file limit would make all files of the same age due together, and would copy more rows.
+// An upsert table is compacted once 1/maxWaste of the table's bytes belong to deleted rows. Each such merge must free at least the same
+// share of the bytes read. A per-file limit would make all files of the same age due together, and would copy more rows.
 const maxWaste = 8
 
-// readAllFiles reads all files of an upsert table into the pass. Those files all belong to day 0, and are never settled.
+// readAllFiles reads all files of an upsert table into the pass. The files all belong to day 0, and are never settled.
 func (p *pass) readAllFiles(ctx context.Context) (files int, _ error) {
 	entries, err := p.Folder.ReadFiles(ctx, p.Table)
 	for _, e := range entries {

@@ -11,12 +11,12 @@ type Ledger struct {
 	// rewrite cannot fix those rows.
 	Dropped Count `json:"dropped,omitzero"`
 	Rekeyed Count `json:"rekeyed,omitzero"`
-	// Limit is the table's row count, which caps the total because the counts may overlap. It is 0 while all counts are 0.
+	// Limit is the table's row count, which caps the total because the counts may overlap. Limit is 0 while all counts are 0.
 	Limit int64 `json:"limit,omitempty"`
 	// Key is the form that the keys of an upsert table have had so far.
 	Key *Key `json:"key,omitempty"`
 
-	// Truncated counts the rows that an upsert table had when it received a truncate event that it could not apply.
+	// Truncated counts the rows that an upsert table had at a truncate event that could not be applied.
 	Truncated Count `json:"truncated,omitzero"`
 	// Sources lists the database tables from which an upsert table has received events. The value is false if the last event was a
 	// truncation.
@@ -34,7 +34,7 @@ type Ledger struct {
 // Absent counts the records that are missing from a table, mostly by counting offsets. A rewrite does not change these counts.
 type Absent struct {
 	// Skipped counts the offsets that the topic had already deleted when the table was created. Beginning reports whether an upsert table
-	// needs those offsets.
+	// needs the skipped offsets.
 	Skipped   int64     `json:"skipped,omitempty"`
 	Beginning Beginning `json:"beginning,omitempty"`
 	// Passed holds, by partition, the number of offsets in gaps when the table last checked. Gaps counts the offsets among them that the
@@ -61,8 +61,8 @@ type Key struct {
 	Fields []string `json:"fields"`
 }
 
-// BeginRecount prepares the ledger for a rewrite, which counts the missed rows anew. It keeps the record of which spellings are different
-// fields, because the records that proved the difference may be gone.
+// BeginRecount prepares the ledger for a rewrite, which counts the missed rows anew. The ledger keeps the record of which spellings are
+// different fields, because the records that proved the difference may be gone.
 func (l *Ledger) BeginRecount() { l.Recount = Count{Spellings: l.Written.Spellings.Separate()} }
 
 // EndRecount replaces the count of the written rows with the rewrite's count.
@@ -71,8 +71,8 @@ func (l *Ledger) EndRecount() {
 	l.Recount = Count{}
 }
 
-// Within returns the ledger with its counts capped at the table's row count. It sets Limit to that row count if any count needs the cap in
-// Total.
+// Within returns the ledger with all counts capped at the table's row count. Total adds up counts that may overlap, so Within also stores
+// the row count in Limit, unless all counts are zero.
 func (l Ledger) Within(rows int64) Ledger {
 	l.Limit = 0
 	l.HasNumericKeys = l.HasNumericKeys && rows > 0

@@ -1,9 +1,10 @@
 // Package missed counts the missed rows of a table: rows that are missing or incomplete, so that queries of the table return wrong results.
 //
 // A Tally counts rows as they are written. The Ledger accumulates the tallies in the table's metadata, and each Cause has a remedy for the
-// user. A field is split if it has several columns. Spellings are names that differ only in case or separators, such as amount and Amount.
-// A rewrite replaces all data files, and joins the columns of each split field. An upsert table keeps the latest row for each key. A row's
-// _kafka.error describes its conversion problems, and its _kafka.other_fields holds the values that its columns do not hold.
+// user. A split field has several columns. Spellings are names that differ only in case or separators, such as amount and Amount. A rewrite
+// replaces all data files, and joins the columns of each split field. An upsert table keeps the latest row for each key. A row's
+// _kafka.error describes the row's conversion problems, and _kafka.other_fields holds the values that the columns do not hold. A tally's
+// Now counts the rows missed at present, and Lasting counts the rows still missed after the running rewrite.
 package missed
 
 import (
@@ -61,7 +62,7 @@ type Count struct {
 	Spellings  Spellings `json:"spellings,omitempty"`
 }
 
-// Name lists an affected field, unless its cause already has maxFields. Name never modifies the slice in place, so a Count can be copied.
+// Name lists an affected field, unless the cause already has maxFields. Name never modifies the slice in place, so a Count can be copied.
 func (c *Count) Name(name string, cause Cause) {
 	f := Field{strings.ToValidUTF8(name[:min(len(name), maxNameBytes)], ""), cause}
 	if c.canListField(cause) && !slices.Contains(c.Fields, f) {

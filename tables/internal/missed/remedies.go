@@ -14,9 +14,9 @@ type Table struct {
 	IsMixed bool // the table has both rows without a schema and columns for fields
 }
 
-// describe returns a message with the field's problem and its remedy.
+// describe returns a message with the field's problem and the remedy.
 func (f Field) describe(t Table) string {
-	// A rewrite decodes a record by its own schema, so it repairs only the rows whose schema or subject was missing or wrong.
+	// A rewrite decodes a record by the record's own schema, and so repairs only the rows whose schema or subject was missing or wrong.
 	earlierRows := "`cpnode table rewrite` then decodes the earlier rows again and recounts them"
 	if t.IsKeyed {
 		earlierRows = "send the earlier records again; `cpnode table rewrite` then recounts the rows"
@@ -61,7 +61,7 @@ func (f Field) describe(t Table) string {
 	return f.describeForUpserts()
 }
 
-// describeForUpserts returns the problem and its remedy for the causes that are specific to upsert tables, and for unknown causes.
+// describeForUpserts returns the problem and the remedy for the causes specific to upsert tables, and for unknown causes.
 func (f Field) describeForUpserts() string {
 	switch f.Cause {
 	case NoDocument:

@@ -14,7 +14,7 @@ import (
 
 // Tally counts missed rows as they are written.
 type Tally struct {
-	// Now counts the rows that are missed at present. Lasting counts the rows that will still be missed after the running rewrite.
+	// Now counts the rows missed at present. Lasting counts the rows that will still be missed after the running rewrite.
 	Now, Lasting Count
 
 	isMissedNow, isMissedLater bool     // the same, for the current row
@@ -34,7 +34,7 @@ func (t *Tally) record(name string, cause Cause) {
 	t.Lasting.Name(name, cause)
 }
 
-// NoteSplit records that a value of the current row is in a second column of its field. isJoined means that a rewrite is joining the
+// NoteSplit records that a value of the current row is in a later column of a split field. isJoined means that a rewrite is joining the
 // field's columns.
 func (t *Tally) NoteSplit(path string, isJoined bool) {
 	if !isJoined {
@@ -45,7 +45,7 @@ func (t *Tally) NoteSplit(path string, isJoined bool) {
 	t.Now.Name(path, Split)
 }
 
-// NoteSchemaless notes that the current row has its whole value in one column. isDecoded means that a rewrite is decoding such values.
+// NoteSchemaless notes that the current row has the whole value in one column. isDecoded means that a rewrite is decoding such values.
 func (t *Tally) NoteSchemaless(isDecoded bool) {
 	t.Now.Schemaless++
 	if !isDecoded {
@@ -73,7 +73,7 @@ func (t *Tally) NoteSeparate(path string, isProven bool) {
 }
 
 // EndRow counts the current row. failure and otherFields are the row's _kafka.error and _kafka.other_fields, which are the only evidence
-// that a stored row keeps of its conversion.
+// that a stored row keeps of the conversion.
 func (t *Tally) EndRow(failure, otherFields []byte) {
 	var inexact []string
 	if len(failure) > 0 {
@@ -103,7 +103,7 @@ const InOtherFields = "; _kafka.other_fields has it"
 // not inherit.
 var lostField = regexp.MustCompile(`(?:^|; )(?:Debezium has left out )?the field ("(?:[^"\\]|\\.)*")( ` + declared.MisfitReason + `)?`)
 
-// misfit matches a part of a _kafka.error about a value that does not fit its declared type.
+// misfit matches a part of a _kafka.error about a value that does not fit the declared type.
 var misfit = regexp.MustCompile(`(?:^|; )the field "(?:[^"\\]|\\.)*" ` + declared.MisfitReason + `[^;]*(?:` + InOtherFields + `)?`)
 
 // WithoutMisfits returns a _kafka.error without the parts about declared types. The result is empty if there is no other part.
@@ -130,7 +130,7 @@ func fieldOfLoss(part []byte) string {
 	return name
 }
 
-// Losses returns the parts of a _kafka.error that are about the wanted fields.
+// Losses returns the parts of a _kafka.error about the wanted fields.
 func Losses(failure []byte, isWanted func(field string) bool) (parts []string) {
 	for _, part := range loss.FindAll(failure, -1) {
 		if isWanted(fieldOfLoss(part)) {
@@ -164,7 +164,7 @@ func (t *Tally) recordFailure(failure string) (names []string) {
 		for _, match := range matches {
 			name, _ := strconv.Unquote(match[1]) // it was quoted by the same rules
 			names = append(names, declared.SpellingKey(name))
-			// The second group matches if the value does not fit its declared type.
+			// The second group matches if the value does not fit the declared type.
 			if match[2] != "" {
 				t.record(name, WrongType)
 			} else {
@@ -178,8 +178,8 @@ func (t *Tally) recordFailure(failure string) (names []string) {
 // EarlierMember is the member of _kafka.other_fields under which a rewrite nests the column's previous content.
 const EarlierMember = "_earlier"
 
-// recordOtherFields records NoColumn for the primitive values in _kafka.other_fields, except within the inexact fields. An array or object
-// without primitive values has no column either, but no query misses it.
+// recordOtherFields records NoColumn for the primitive values in _kafka.other_fields, except within inexact, the fields that _kafka.error
+// already reports. An array or object without primitive values has no column either, but no query misses such a value.
 func (t *Tally) recordOtherFields(text []byte, inexact []string) {
 	EachValue(text, func(path []string, _ jsontext.Value) bool {
 		if !isWithinAny(inexact, path) {
@@ -190,7 +190,7 @@ func (t *Tally) recordOtherFields(text []byte, inexact []string) {
 	})
 }
 
-// isWithinAny reports whether the value at path is within one of the fields. Each field is given as the spelling key of its name or path.
+// isWithinAny reports whether the value at path is within any of the fields. Each field is given as the spelling key of a name or path.
 func isWithinAny(fields, path []string) bool {
 	for i := 0; i < len(path) && len(fields) > 0; i++ {
 		ownPath := strings.Join(path[:i+1], ".")

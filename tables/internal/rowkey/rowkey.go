@@ -14,7 +14,7 @@ import (
 )
 
 // Of returns the canonical text of a non-null value. Numbers have no trailing zeros in their fractions, and null fields are ignored. A
-// struct in which only the first field is set has the same text as that field.
+// struct in which only the first field is set has the same text as the first field.
 func Of(t *datum.Type, v *datum.Value) []byte {
 	switch t.Kind {
 	case datum.String, datum.Binary:
@@ -40,7 +40,7 @@ func membersOf(t *datum.Type, v *datum.Value) (members []member) {
 	return members
 }
 
-// JSONWithNames is like WithNames for a JSON object. It returns any other input unchanged.
+// JSONWithNames is like WithNames for a JSON object. Any other input is returned unchanged.
 func JSONWithNames(value []byte) []byte {
 	if !bytes.HasPrefix(value, []byte("{")) || !jsontext.Value(value).IsValid() {
 		return value
@@ -56,7 +56,7 @@ func OfPlain(key []byte) []byte {
 	return OfJSON(key)
 }
 
-// OfJSON is like Of for a JSON value. It returns invalid JSON unchanged.
+// OfJSON is like Of for a JSON value. Invalid JSON is returned unchanged.
 func OfJSON(value []byte) []byte {
 	if !jsontext.Value(value).IsValid() {
 		return value

@@ -1,6 +1,6 @@
 // Package seal embeds a checksum, the seal, in each file of a table. The seal is stored where other readers ignore it: in the header of an
-// Avro file, in the footer of a Parquet or Puffin file, or in a member of a JSON object. It is the CRC32C of the whole file, computed with
-// zeros in place of the seal's own digits.
+// Avro file, in the footer of a Parquet or Puffin file, or in a member of a JSON object. The seal is the CRC32C of the whole file, computed
+// with zeros in place of the seal's own digits.
 //
 // Files from releases before 0.7.0 have no seal. They have only Parquet's page checksums, so some corruption in them goes undetected.
 package seal
@@ -27,20 +27,21 @@ const (
 	inJSON    = `"` + Key + `":"`
 )
 
-// ErrBroken is the error for a file whose content does not match its seal.
+// ErrBroken is the error for a file whose content does not match the seal.
 var ErrBroken = errors.New("it differs from its checksum")
 
 // Table is the CRC32C table.
 var Table = crc32.MakeTable(crc32.Castagnoli)
 
-// Digits formats a checksum as it is stored in a file.
+// Digits formats a checksum as stored in a file.
 func Digits(sum uint32) string { return fmt.Sprintf("%08x", sum) }
 
 // InFooter returns the position of the seal's digits in the footer of a Parquet file, or -1. The digits come after the column bounds.
 func InFooter(footer []byte) int { return after(footer, inParquet, bytes.LastIndex) }
 
-// after returns the position that follows a marker, or -1. If there is no intact marker, it accepts a marker with one corrupt byte.
-// Otherwise a file with a corrupt marker would be mistaken for a file from an earlier release, which has no seal.
+// after returns the position that follows a marker, or -1. A marker is the fixed text before the seal's digits. If there is no intact
+// marker, a marker with one corrupt byte is accepted. Otherwise a file with a corrupt marker would be mistaken for a file from an earlier
+// release, which has no seal. index searches from the start or from the end.
 func after(content []byte, marker string, index func(content, part []byte) int) int {
 	half := len(marker) / 2
 	// One corrupt byte leaves half of the marker intact.

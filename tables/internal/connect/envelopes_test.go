@@ -13,7 +13,7 @@ import (
 	"github.com/cpnode/cpnode/tables/internal/connect"
 )
 
-// envelope returns a record whose one field f has these members in its schema.
+// envelope returns a record whose only field, f, has the given members in the schema.
 func envelope(declared, written string) []byte {
 	const form = `{"schema":{"type":"struct","name":"shop.R","fields":[{%s,"optional":true,"field":"f"}]},"payload":{"f":%s}}`
 	return fmt.Appendf(nil, form, declared, written)

@@ -34,7 +34,7 @@ func typeText(t *datum.Type) string {
 	return kindNames[t.Kind] + "<" + strings.Join(parts, ",") + ">"
 }
 
-// field is the one field f of a record.
+// field is the only field of a record, named f.
 type field struct {
 	declared, written string
 	typ, read, loss   string
@@ -48,7 +48,7 @@ func (f field) check(t *testing.T, typ *datum.Type, v *datum.Value, loss string)
 	assert.Equal(t, f.loss == "", loss == "", loss)
 }
 
-// readField returns the type of a record's first field, its value, and what the record lacks.
+// readField returns the type and the value of a record's first field, and the reported loss.
 func readField(t *testing.T, r datum.Reader, record []byte) (*datum.Type, *datum.Value, string) {
 	t.Helper()
 	require.NotNil(t, r)
@@ -58,7 +58,7 @@ func readField(t *testing.T, r datum.Reader, record []byte) (*datum.Type, *datum
 	return r.Type().Fields[0].Type, &v.Items[0], a.Loss
 }
 
-// plainReader returns the reader of the tables of release 0.5.0, and a record for it.
+// plainReader returns the reader of the tables of release 0.5.0, and a matching record.
 func plainReader(t *testing.T, typ format.Type, schema, text string) (datum.Reader, []byte) {
 	t.Helper()
 	s, err := format.Parse(&format.Source{Type: typ, Text: schema})
@@ -84,7 +84,7 @@ func persisted(t *datum.Type, semantic string) *datum.Type {
 	return kept
 }
 
-// checkFields also checks that a rewrite gives an old row the value of a new one.
+// checkFields also checks that a rewrite gives an old row the same value as a new row.
 func checkFields(t *testing.T, typ format.Type, template string, fields []field) {
 	for _, f := range fields {
 		t.Run(f.declared+" "+f.written, func(t *testing.T) {

@@ -25,7 +25,7 @@ var codecs = []kgo.CompressionCodec{
 	kgo.NoCompression(), kgo.GzipCompression(), kgo.SnappyCompression(), kgo.Lz4Compression(), kgo.ZstdCompression(),
 }
 
-// batchAt returns a batch that announces so many records, whatever their bytes are.
+// batchAt returns a batch that announces the given record count, regardless of the records' bytes.
 func batchAt(t testing.TB, offset int64, codec uint8, count int, records []byte) recordbatch.Batch {
 	return batchtest.Of(0, func(b *kmsg.RecordBatch) {
 		b.FirstOffset = offset

@@ -27,7 +27,7 @@ var (
 	placeholderNumbers = perByte(func(c int64) string { return fmt.Sprint(c) })
 )
 
-// toastedColumn is a type of PostgreSQL as Kafka's JsonConverter writes it.
+// toastedColumn is a PostgreSQL type in the format of Kafka's JsonConverter.
 type toastedColumn struct{ schema, value, placeholder string }
 
 func toastedColumns() map[string]toastedColumn {

@@ -35,7 +35,7 @@ func drawJSON(t *rapid.T, depth int) any {
 	return rapid.SampledFrom([]any{nil, true, 7.0, -1.0, 2.5, "text", `"é"`, map[string]any{}}).Draw(t, "scalar")
 }
 
-// drawAvro returns a type with a value of it.
+// drawAvro returns a random type and a value of the type.
 func drawAvro(t *rapid.T, path string) (typ, value any) {
 	switch kind := rapid.IntRange(0, 7).Draw(t, "kind"); {
 	case path == "r", len(path) < 4 && kind == 0:
@@ -114,7 +114,7 @@ func (f finder) findsMembers(want map[string]any, got, rest any) bool {
 	return isObject
 }
 
-// hasScalar is false for a value from which no type follows, so that it may lack a column.
+// hasScalar is false for a value without an inferable type, which may have no column.
 func hasScalar(v any) bool {
 	switch v := v.(type) {
 	case map[string]any:

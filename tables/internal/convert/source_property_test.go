@@ -21,11 +21,11 @@ type source struct {
 	// amounts has the amount of each row that the table should have. A record without a key is a row of its own.
 	amounts map[string]float64
 	encode  map[string]func(record string) []byte // by the spelling in the Avro schema
-	// The choices of this run. Most runs leave out most kinds of trouble, so that many tables are right.
+	// The choices of this run. Most runs omit most kinds of faults, so that many tables are correct.
 	spellings, formats, keyKinds []string
 	// isSuspect means that something has happened after which even a table with the right sum may report a loss.
 	isSuspect bool
-	// hasPlaceholders means that a row may lack its amount, if the earlier record of its key has expired.
+	// hasPlaceholders means that a row may have no amount, if the key's earlier record has expired.
 	hasPlaceholders bool
 	usedValues      map[string]bool // the spellings and formats of the values
 }

@@ -22,7 +22,7 @@ import (
 	"github.com/cpnode/cpnode/test/tablerows"
 )
 
-// table is a table in memory, whose registry has the one subject orders-value.
+// table is a table in memory, whose registry has the single subject orders-value.
 type table struct {
 	require.TestingT
 	ctx        context.Context
@@ -184,7 +184,7 @@ func (x *table) rewrite() {
 
 func (x *table) splits() []string { return x.current.Schema().Splits(PlainKind(x.config) == 0) }
 
-// rows returns them by offset.
+// rows returns the table's rows by offset.
 func (x *table) rows() []tablerows.Row {
 	folder := tablerows.Open(x.objects, "orders")
 	metadata, err := folder.Load(x.ctx, x.current.Path)

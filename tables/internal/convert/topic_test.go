@@ -28,7 +28,7 @@ type partition struct {
 	records []message
 	// taken is the table's offset.
 	taken int64
-	// passed counts the offsets that were deleted before the table had them.
+	// passed counts the offsets deleted before the table read them.
 	passed int64
 	// unsent is how many of the last records have not reached the broker.
 	unsent       int

@@ -17,7 +17,7 @@ func newCountingTable(t *testing.T) *upsertTable {
 	return x
 }
 
-// change sends an event of Debezium in plain JSON, and returns the table's count after it.
+// change sends a Debezium event in plain JSON, and returns the table's resulting count.
 func (x *upsertTable) change(op, key, after string) missed.Count {
 	x.produce(0, key, fmt.Sprintf(`{"op": %q, "before": null, "after": %s, "source": {}}`, op, after))
 	require.NoError(x, x.round())

@@ -51,7 +51,7 @@ func (x *upsertTable) produce(partition int32, key, value string) {
 	}
 }
 
-// delayLast keeps the last record of a partition in its producer, and so all later ones.
+// delayLast keeps the last record of a partition in the producer, and so delays all later records too.
 func (x *upsertTable) delayLast(partition int32) {
 	x.partitions[partition].unsent = max(x.partitions[partition].unsent, 1)
 }

@@ -7,7 +7,7 @@ import "time"
 // records stored.
 const goneAfter = overdueAfter
 
-// Gone records that the client has closed its connection. It may be called from any goroutine.
+// Gone records that the client has closed its connection. Gone may be called from any goroutine.
 func (s *Sender) Gone() { s.gone.Store(true) }
 
 // isAbandoned reports whether the producer has stopped waiting for the batch. An idempotent producer may then resend the records under a
@@ -19,7 +19,7 @@ func (b *Batch) isAbandoned(now time.Time) bool {
 	if !b.isIdempotent() { // a producer without idempotence accepts duplicates
 		return false
 	}
-	// hasWaited reports whether the batch has waited for limit. A batch that arrived during an outage always counts as having waited: its
+	// hasWaited reports whether the batch has waited for limit. A batch that arrived during an outage always counts as having waited: the
 	// records may already have waited in the producer, and can time out at any moment.
 	hasWaited := func(limit time.Duration) bool { return b.request.inOutage || now.Sub(b.request.arrived) >= limit }
 	if b.request.sender.gone.Load() && hasWaited(goneAfter) {

@@ -17,11 +17,12 @@ const (
 	// overloadGrace is added to the timeout of idempotent batches while the object store is slow. franz-go requests 10 s but waits for 20
 	// s, and a batch that is stored after its producer has timed out is only recognized as a duplicate later.
 	overloadGrace = 8 * time.Second
-	// maxHold is the longest time for which awaitStore blocks a sender. It is slightly below the default response timeout of clients.
+	// maxHold is the longest time for which awaitStore blocks a sender. The value is slightly below the default response timeout of
+	// clients.
 	maxHold = 25 * time.Second
 )
 
-// AwaitRoom applies backpressure: it blocks until the sender's next request may be read, or until stop is closed.
+// AwaitRoom applies backpressure by blocking until the sender's next request may be read, or until stop is closed.
 func (w *Writer) AwaitRoom(s *Sender, stop <-chan struct{}) {
 	w.awaitCommits(s, stop)
 	w.awaitStore(s, stop)
@@ -33,6 +34,7 @@ func (w *Writer) awaitCommits(s *Sender, stop <-chan struct{}) {
 		return
 	}
 	defer w.countBackpressure(time.Now())
+	// The upload window's signal also fires whenever batches get their results.
 	results := &w.uploader.window.changed
 	for changed := results.Next(); w.addsToBacklog(s); changed = results.Next() {
 		select {
@@ -54,8 +56,8 @@ func (w *Writer) IsBehindWith(s *Sender) bool {
 }
 
 // awaitStore blocks a sender that has over lightBytes waiting for uploads, until the sender has the turn and no upload is queued, or for at
-// most maxHold. The turn is the permission to read one request, and one sender has it at a time. A sender takes the turn by sending to
-// w.turn. The turn ends with the sender's next request, or after turnTime.
+// most maxHold. The turn is the permission to read one request, and only one sender has the turn at a time. A sender takes the turn by
+// sending to w.turn. The turn ends with the sender's next request, or after turnTime.
 func (w *Writer) awaitStore(s *Sender, stop <-chan struct{}) {
 	if !w.IsBehindWith(s) {
 		return
@@ -68,6 +70,7 @@ func (w *Writer) awaitStore(s *Sender, stop <-chan struct{}) {
 	endTurn := func() {}
 	for turn := w.turn; ; {
 		changed := window.changed.Next()
+		// The local turn is set to nil once the sender has the turn, which disables the send below.
 		hasTurn := turn == nil
 		if hasTurn && window.waiting.Load() == 0 {
 			break

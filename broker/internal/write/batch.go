@@ -19,7 +19,7 @@ type Batch struct {
 	Frame *buffers.Buffer
 	// Lease accounts for the memory of Records, and may be nil. The caller may release Lease once the batch has its result.
 	Lease *memory.Lease
-	// SentBytes is the size of the batch as the producer sent it. The field is set if Records may have been recompressed.
+	// SentBytes is the size in which the producer sent the batch. The field is set if Records may have been recompressed.
 	SentBytes int
 	// ClientID and Topic identify a held-back producer in metrics, heartbeats and log lines.
 	ClientID, Topic string

@@ -56,6 +56,7 @@ func (b *budget) spend(s *Sender, bytes int, now time.Time) (delay time.Duration
 		b.senders = 0
 		b.second = second
 	}
+	// trial.counted is the last second in which the sender was counted.
 	if s.trial.counted != b.second {
 		s.trial.counted = b.second
 		b.senders++

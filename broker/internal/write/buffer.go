@@ -39,7 +39,8 @@ func (w *Writer) nextKey() string {
 	return fmt.Sprintf("%s%010d", w.keyPrefix, w.lastKey)
 }
 
-// discard cancels a buffer whose last batch has left, and removes the buffer from its queue or lane.
+// discard cancels a buffer whose last batch has left, and removes the buffer from its queue or lane. For an object, discard also stops the
+// timer that periodically checks for a slow upload.
 func (w *Writer) discard(buf *buffer) {
 	buf.cancel()
 	if q := w.inline.queueOf(buf.path); q != nil {
@@ -80,7 +81,7 @@ func (buf *buffer) remove(b *Batch) {
 }
 
 // dropRemoved removes the batches that have left a closed buffer from the content, and releases their memory. The goroutine that stores the
-// buffer calls dropRemoved when it no longer needs their bytes.
+// buffer calls dropRemoved once those bytes are no longer needed.
 func (buf *buffer) dropRemoved() {
 	buf.batches = buf.remaining()
 	for _, b := range buf.left {
@@ -100,7 +101,7 @@ func without(batches []*Batch, b *Batch) []*Batch {
 	return batches[1:]
 }
 
-// remaining returns the batches that have not left the buffer. The slice is a copy, so later state changes do not affect it.
+// remaining returns the batches that have not left the buffer. The slice is a copy, and is unaffected by later state changes.
 func (buf *buffer) remaining() []*Batch {
 	return slices.DeleteFunc(slices.Clone(buf.batches), func(b *Batch) bool { return b.buffer != buf })
 }

@@ -2,9 +2,9 @@ package write
 
 import "slices"
 
-// This file decides when an object closes before the commit interval ends. A producer has at most five requests in flight. If a few of its
-// bytes wait in an open object, all its later records wait too. Objects are therefore closed between requests, and are closed early if
-// their producers have stalled.
+// This file decides when an object closes before the commit interval ends. A producer has at most five requests in flight. If a few of the
+// producer's bytes wait in an open object, all later records wait too. Objects are therefore closed between requests, and are closed early
+// if their producers have stalled.
 const (
 	// fullBytes is the size at which an object is closed, after the request that reaches the size. The size is lower while the object store
 	// is slow: see window.objectBytes.
@@ -38,11 +38,14 @@ func (w *Writer) endRequest(s *Sender) {
 	if !isWorthPut {
 		return
 	}
-	// Close early only if the object store and the control plane both keep up.
+	// Close early only if the object store and the control plane both keep up: few objects are in flight, and the commit interval has not
+	// been extended to lower the control plane's load.
 	keepsUp := w.objects.inFlight < maxInFlight && w.interval() == w.config.CommitInterval
+	// isWaiting means that a sender has used up the usual five in-flight requests.
 	maySend := func(b *Batch) bool { return !b.request.sender.isWaiting() }
-	// A producer with a higher in-flight limit never stalls. An early close would lower its latency, but multiply the PUTs.
+	// A producer with a higher in-flight limit never stalls. An early close would lower that producer's latency, but multiply the PUTs.
 	willNotGrow := s.hasFullWindow() && !slices.ContainsFunc(o.batches, maySend)
+	// canJoinWindow means that the sender's requests in earlier objects will get responses, after which the sender can add to this object.
 	if keepsUp && willNotGrow && !w.canJoinWindow(s) {
 		w.closeObject(&w.objects)
 	}

@@ -14,7 +14,7 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// file is a closed buffer that is ready to commit: either its object has been uploaded, or its content is in inlineBytes.
+// file is a closed buffer that is ready to commit: either the object has been uploaded, or the content is in inlineBytes.
 type file struct {
 	*buffer
 	inlineBytes []byte // nil for an object
@@ -23,8 +23,8 @@ type file struct {
 
 var commitBackoff = backoff.Policy{First: 20 * time.Millisecond, Max: time.Second}
 
-// commit requests offsets from the control plane for the batches that are still in a buffer. It retries while the control plane rejects the
-// commit temporarily. If the outcome is an inline rejection, none of the batches is committed, or ever will be under this key.
+// commit requests offsets from the control plane for the batches that are still in a buffer. Temporary rejections are retried. If the
+// control plane rejects the inline bytes, none of the batches is committed, or ever will be under this object key.
 func (w *Writer) commit(f file, placed []placedBatch) outcome {
 	for retry := 0; ; retry++ {
 		var request *ops.CommitFileRequest
@@ -48,13 +48,14 @@ func (w *Writer) commit(f file, placed []placedBatch) outcome {
 	}
 }
 
-// beginCommit fails the abandoned batches of a buffer, and all batches of an object while the writer is suspended. It moves the other
-// batches to stateCommitting and returns them. The caller holds w.mu, as for commitRequest.
+// beginCommit fails the batches of a buffer whose producers have stopped waiting, and all batches of an object while the writer is
+// suspended. The other batches move to stateCommitting and are returned. The caller holds w.mu, as for commitRequest.
 func (w *Writer) beginCommit(buf *buffer, placed []placedBatch) []placedBatch {
 	kept := make([]placedBatch, 0, len(placed))
 	now := time.Now()
 	for _, b := range placed {
 		switch {
+		// The batch has already failed or moved to another buffer.
 		case b.buffer != buf:
 			continue
 		// The broker may be out of service because its uploads are being lost.
@@ -81,7 +82,8 @@ func (w *Writer) commitRequest(f file, placed []placedBatch) *ops.CommitFileRequ
 	for i, b := range placed {
 		request.Batches[i] = commitBatch(&b, appendTime)
 		// BeginsProducer lets a producer that the control plane does not know start at this batch's sequence, even if that is not 0. The
-		// flag is set only if no earlier batch is in flight, or on the retry after an out-of-order rejection: see errorFor.
+		// flag is set only if no earlier batch is in flight, or on the retry after an out-of-order rejection: see errorFor. With
+		// AddsPartition (transaction version 2), sequences always begin at 0.
 		isFirst := b.FirstInLine || w.producers.wasOutOfOrder(b.Batch)
 		request.Batches[i].BeginsProducer = registered && isFirst && !b.AddsPartition
 	}
@@ -109,6 +111,7 @@ func (w *Writer) send(buf *buffer, request *ops.CommitFileRequest) (*ops.CommitF
 		case !unknown:
 			return nil, err
 		case inline && isInlineRejection(err): // the first attempt may still be in flight and succeed
+			// The rejection is final only once the key is fenced, so that no attempt can be applied any more.
 			if w.fence(ctx, request.ObjectKey) && elapsed(began) <= retryWindow {
 				return nil, err
 			}
@@ -116,7 +119,7 @@ func (w *Writer) send(buf *buffer, request *ops.CommitFileRequest) (*ops.CommitF
 		// The control plane eventually forgets the key of a deleted object, and a retry would then apply the commit twice. Retries
 		// therefore stop long before the key can be forgotten.
 		_ = sleep.For(ctx, backoff.Jitter(100*time.Millisecond))
-		// Some batches of the commit have been failed in the meantime: see partialRetryWindow.
+		// Suspend has failed some batches of the commit in the meantime. Their producers resend them, so the retries must end sooner.
 		if w.pendingIn(buf) < len(request.Batches) {
 			retryWindow = min(retryWindow, partialRetryWindow)
 		}
@@ -143,13 +146,13 @@ func elapsed(since time.Time) time.Duration {
 	return max(time.Since(since), time.Since(since.Round(0)))
 }
 
-// maxRetryWindow is the longest time for which a commit is retried. It is half of the default of forgotten.key.retention.ms, for
+// maxRetryWindow is the longest time for which a commit is retried. The value is half of the default of forgotten.key.retention.ms, for
 // which the key of a deleted object stays fenced.
 const maxRetryWindow = 5 * time.Minute
 
 // partialRetryWindow replaces maxRetryWindow after Suspend has failed part of a commit and left only the batches with acks=0. The window
-// outlasts a leadership transfer, for example by an unhealthy leader. It is short because the producers of the failed batches resend them
-// in the meantime.
+// outlasts a leadership transfer, for example by an unhealthy leader. The window is short because the producers of the failed batches
+// resend them in the meantime.
 const partialRetryWindow = 3 * time.Second
 
 // appendTime returns the timestamp with which LogAppendTime batches are committed, and which a duplicate gets in its response. NoTimestamp

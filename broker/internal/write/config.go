@@ -31,9 +31,9 @@ type Config struct {
 	RowsPerSecond func() int64
 	// KeyPrefix is the prefix of every object key.
 	KeyPrefix string
-	// Self returns this broker's id, and whether the control plane assigned it.
+	// Self returns this broker's id, and whether the control plane assigned the id.
 	Self func() (id int32, registered bool)
-	// Uploaded is called with each object before its commit. It must not change the content.
+	// Uploaded is called with each object before the commit, and must not change the content.
 	Uploaded func(key string, content *buffers.Chain)
 	// SmallCommitted, if set, is called with the duration of each commit of small writes.
 	SmallCommitted func(time.Duration)

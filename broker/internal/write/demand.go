@@ -18,8 +18,8 @@ type demand struct {
 	started chan struct{} // signaled when perSecond stops being 0
 }
 
-// demandTTL is how long a demand is reported after the budget was last used. It exceeds the window of the rates in HeldBack, because the
-// leader assumes that a heartbeat with such rates but no demand comes from an earlier release.
+// demandTTL is how long a demand is reported after the budget was last used. The value exceeds the window of the rates in HeldBack, because
+// the leader assumes that a heartbeat with such rates but no demand comes from an earlier release.
 const demandTTL = (rateSeconds + 1) * time.Second
 
 func (d *demand) add(bytes int, exhausted bool, now time.Time) {
@@ -32,7 +32,8 @@ func (d *demand) add(bytes int, exhausted bool, now time.Time) {
 // its configured budget.
 func (w *Writer) announceDemand() {
 	if d := &w.budget.demand; d.perSecond == 0 && w.inline.hasLevel(ops.InlineBudgetLevel) {
-		// Any nonzero value prevents a second signal. Demand measures the real value.
+		// The signal on started triggers a heartbeat, which reports the demand. Any nonzero perSecond prevents a second signal, and Demand
+		// measures the real value.
 		d.perSecond = 1
 		select {
 		case d.started <- struct{}{}:
@@ -51,6 +52,7 @@ func (w *Writer) Demand() int64 {
 	defer w.mu.Unlock()
 	now := time.Now()
 	d := &w.budget.demand
+	// Measure over at least burst, so that two calls in quick succession do not inflate the rate.
 	wanted := int64(float64(d.bytes) / max(now.Sub(d.reported), burst).Seconds())
 	// Throttled producers cannot show how much they want, so request twice the current share.
 	if d.exhausted {

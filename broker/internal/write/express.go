@@ -5,9 +5,9 @@ import (
 	"time"
 )
 
-// While producers send more than the object store can accept, uploads wait in a queue for several seconds. A light sender, one that sends
-// little, has not caused the queue, and may time out before its turn. The batches of light senders therefore go into separate express
-// objects, which are uploaded first. Callers of the functions in this file hold w.mu.
+// While producers send more than the object store can accept, uploads wait in a queue for several seconds. A light sender sends little and
+// has not caused the queue, but may time out while waiting. The batches of light senders therefore go into separate express objects, which
+// are uploaded first. Callers of the functions in this file hold w.mu.
 
 const (
 	// expressLinger is how long an express object stays open. These objects are small, and each costs a PUT.
@@ -33,8 +33,8 @@ func (w *Writer) hasExpressLane() bool {
 	return w.express.inFlight < w.express.maxInFlight && w.uploader.window.hasBacklog()
 }
 
-// moveIfLight takes a route's batches out of their regular objects if all the batches are light (see isLight), so that they can use express
-// objects. The regular objects were filled before the object store slowed down.
+// moveIfLight takes a route's batches out of their regular objects if all the batches are light, meaning that their sender had few bytes
+// pending. The batches can then use express objects. The regular objects were filled before the object store slowed down.
 func (w *Writer) moveIfLight(r *route) {
 	isHeavy := func(b *Batch) bool { return !w.isLight(b) }
 	isLight := !slices.ContainsFunc(r.batches[:r.placed], isHeavy) // a route moves as a whole, to preserve its order

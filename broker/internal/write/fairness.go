@@ -29,8 +29,9 @@ func (w *Writer) addsToBacklog(s *Sender) bool {
 	return s.pendingBatches.Load() > lightBatches && w.pendingBatches.Load() > backlogCommits*int64(w.maxBatches)
 }
 
-// isQuiet reports whether the sender's rate of small batches stays below the quiet limit with a request of the given size. It also restarts
-// s.smallSince if the sender has been idle. The caller holds Writer.mu, as for countSmall.
+// isQuiet reports whether the sender's rate of small batches, including a request of the given size, is a negligible part (1/quietDivisor)
+// of the broker's allowed rate. If the sender has been idle, isQuiet also restarts s.smallSince, the start of the current activity. The
+// caller holds Writer.mu, as for countSmall.
 func (inline *inlinePath) isQuiet(s *Sender, bytes int, now time.Time) bool {
 	s.small.add(0, now)
 	if s.small.sum == 0 {
@@ -45,7 +46,8 @@ func (s *Sender) isSteady(now time.Time) bool {
 	return now.Sub(s.smallSince) >= rateSeconds*time.Second
 }
 
-// countSmall adds a small batch to the rates that decide whether such batches go inline.
+// countSmall adds a small batch to the rates that decide whether such batches go inline. Besides the overall rate, there are rates for
+// quiet senders, which send very little, and for steady senders, which have been quiet for rateSeconds.
 func (inline *inlinePath) countSmall(b *Batch, now time.Time) {
 	b.request.sender.small.add(len(b.Records), now)
 	inline.rate.add(len(b.Records), now)
@@ -58,7 +60,7 @@ func (inline *inlinePath) countSmall(b *Batch, now time.Time) {
 }
 
 // hasRateFor reports whether a small batch may go inline: either the overall rate of small batches is low, or the sender is quiet or steady
-// and the rate of that class of senders is low. A quiet sender adds very little to the overall rate, and a steady sender has been quiet for
+// and the rate of the sender's class is low. A quiet sender adds very little to the overall rate, and a steady sender has been quiet for
 // rateSeconds.
 func (inline *inlinePath) hasRateFor(b *Batch) bool {
 	hasQuietRate := b.request.quiet && !inline.quietRate.high

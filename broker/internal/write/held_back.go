@@ -17,7 +17,7 @@ const (
 	maxSeries = 100
 	// seriesTTL is how long an idle pair keeps its series when the table is full.
 	seriesTTL = 10 * time.Minute
-	// loggedBytes is how many bytes a pair must write inline before it is logged. The threshold keeps short trials out of the log.
+	// loggedBytes is how many bytes a pair must write inline before being logged. The threshold keeps short trials out of the log.
 	loggedBytes = 4 << 20
 )
 
@@ -38,7 +38,8 @@ type heldBackRow struct {
 	last    time.Time
 }
 
-// add counts inline bytes of a held-back producer, and logs the producer once, when its total reaches loggedBytes.
+// add counts inline bytes of a held-back producer, and logs the producer once, when the total reaches loggedBytes. If the table is full, a
+// new producer is counted in a shared series with empty labels.
 func (t *heldBackTable) add(clientID, topic string, bytes int, now time.Time) {
 	k := clientTopic{label(clientID), label(topic)}
 	row := t.named[k]

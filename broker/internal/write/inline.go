@@ -24,14 +24,14 @@ const (
 
 	// bulkBytes is the size of a bulk buffer. All other commits of the cluster wait while a bulk buffer is replicated.
 	bulkBytes = 512 << 10
-	// bulkBuffers bounds the bulk queue. The Raft log commits that many buffers in about the time of one upload.
+	// bulkBuffers bounds the bulk queue. The Raft log commits this many buffers in about the time of one upload.
 	bulkBuffers = 64
 
 	// rejectionPause is how long a queue accepts no batches after the control plane has rejected inline bytes.
 	rejectionPause = 5 * time.Second
 )
 
-// inlinePath decides which batches are written inline. It has two queues, so that no small batch waits behind bulk data.
+// inlinePath decides which batches are written inline. There are two queues, so that no small batch waits behind bulk data.
 type inlinePath struct {
 	plane        InlinePlane   // nil if inline writes are unsupported
 	retryWindow  time.Duration // how long a commit may be retried
@@ -48,6 +48,7 @@ type inlinePath struct {
 // value, which accepts no batch.
 func newInlinePath(config *Config) *inlinePath {
 	inline := &inlinePath{rate: rate{limit: config.InlineRateBytes, began: time.Now()}, rejectionLog: lograte.Lines{For: time.Minute}}
+	// Senders that send very little (quiet), or have done so for a while (steady), have allowances of their own: see fairness.go.
 	inline.quietRate = rate{limit: config.InlineRateBytes / allQuietDivisor, began: inline.rate.began}
 	inline.steadyRate = inline.quietRate
 	if inline.plane = config.Inline; inline.plane == nil {
@@ -58,6 +59,7 @@ func newInlinePath(config *Config) *inlinePath {
 		return inline
 	}
 	room := entryCapacity(s.Limits)
+	// Retries must end well before the control plane forgets an object key, or a commit could be applied twice.
 	inline.retryWindow = min(maxRetryWindow, time.Duration(s.ForgottenKeyRetentionMs)*time.Millisecond/2)
 	inline.small = inlineQueue{
 		path: pathSmall, maxBytes: config.InlineMaxBytes, entryCapacity: room, maxBuffers: smallBuffers,

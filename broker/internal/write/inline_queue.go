@@ -61,8 +61,8 @@ func (w *Writer) hasQueueCapacity(q *inlineQueue, b *Batch) bool {
 	return len(q.buffers) < room || w.fitsLastBuffer(q, b)
 }
 
-// inlineBufferFor returns the buffer that takes b: the queue's last buffer, or a new buffer if b does not fit. It starts sendInline for the
-// queue if necessary.
+// inlineBufferFor returns the buffer that takes b: the queue's last buffer, or a new buffer if b does not fit. If necessary,
+// inlineBufferFor starts sendInline for the queue.
 func (w *Writer) inlineBufferFor(q *inlineQueue, b *Batch) *buffer {
 	if !w.fitsLastBuffer(q, b) {
 		q.buffers = append(q.buffers, w.newBuffer(q.path))
@@ -75,7 +75,8 @@ func (w *Writer) inlineBufferFor(q *inlineQueue, b *Batch) *buffer {
 	return q.buffers[len(q.buffers)-1]
 }
 
-// fitsLastBuffer reports whether b can join the queue's newest buffer without exceeding the limits of a buffer or a Raft log entry.
+// fitsLastBuffer reports whether b can join the queue's newest buffer without exceeding the limits of a buffer or a Raft log entry. After a
+// recent rejection (isLimited), a buffer must be small enough for the inline capacity that the control plane keeps in reserve.
 func (w *Writer) fitsLastBuffer(q *inlineQueue, b *Batch) bool {
 	if len(q.buffers) == 0 {
 		return false
@@ -112,8 +113,8 @@ func (w *Writer) sendInline(q *inlineQueue) {
 	}
 }
 
-// nextInlineBuffer waits until the next commit is due, and then closes and returns the queue's first buffer. It returns nil if the queue is
-// empty, and sendInline must then exit.
+// nextInlineBuffer waits until the next commit is due, and then closes and returns the queue's first buffer. The result is nil if the queue
+// is empty, and sendInline must then exit.
 func (w *Writer) nextInlineBuffer(q *inlineQueue) *buffer {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -133,10 +134,10 @@ func (w *Writer) nextInlineBuffer(q *inlineQueue) *buffer {
 	return buf
 }
 
-// rerouteRejected pauses or limits a queue after an inline rejection. It then reroutes the batches of the rejected buffer and of all
-// buffers queued behind it. The caller holds w.mu.
+// rerouteRejected pauses or limits a queue after an inline rejection. The batches of the rejected buffer and of all buffers behind it then
+// choose their paths again. The caller holds w.mu.
 //
-// The control plane mainly rejects inline bytes when it already holds too many, which happens while the object store is unavailable. The
+// The control plane mainly rejects inline bytes when too many are already stored, which happens while the object store is unavailable. The
 // control plane then still accepts commits of up to reservedCommitBytes, so batches that fit such a commit return to the small queue.
 func (w *Writer) rerouteRejected(q *inlineQueue, rejected *buffer, rejection error) {
 	w.metrics.inlineRefused.Inc()
@@ -159,7 +160,8 @@ func (w *Writer) rerouteRejected(q *inlineQueue, rejected *buffer, rejection err
 	}
 }
 
-// inlineFile concatenates the batches of a buffer, and compresses the result if that is worthwhile. The nodes store the compressed bytes.
+// inlineFile concatenates the batches of a buffer, and compresses the result if worthwhile. The nodes store the compressed bytes. The
+// uncompressed slice is then kept in spareBody for the next call.
 func (w *Writer) inlineFile(q *inlineQueue, buf *buffer, placed []placedBatch) file {
 	body := slices.Grow(q.spareBody, buf.bytes)[:buf.bytes]
 	q.spareBody = nil // the Raft log retains the slice that it receives

@@ -9,10 +9,10 @@ import (
 
 // An inline commit that is due may still wait for more batches, for one of two reasons. Writer.mu guards everything in this file.
 //
-// Refill: a producer has at most five requests in flight, and a producer with a backlog sends more as soon as it gets responses. If the
-// next commit started immediately, it would include only some of the new requests. The rest would wait for that commit and then for their
-// own, so the producer would stay split over two commits, at half its throughput. A commit therefore waits briefly for such producers to
-// refill their in-flight window.
+// Refill: a producer has at most five requests in flight, and a producer with a backlog sends more as soon as responses arrive. If the next
+// commit started immediately, the commit would include only some of the new requests. The rest would wait for that commit and then for
+// their own, so the producer would stay split over two commits, at half its throughput. A commit therefore waits briefly for such producers
+// to refill their in-flight window.
 //
 // Linger: a held-back producer that keeps up sends a request every few milliseconds, and one commit per request would cost the nodes more
 // CPU than the records do. A commit that contains only such producers therefore lingers until one of them has a full window.
@@ -21,7 +21,7 @@ const (
 	refillDivisor = 4
 	// maxRefillWait caps the refill wait after a slow commit.
 	maxRefillWait = 10 * time.Millisecond
-	// bulkLinger is the longest linger. It is a tenth of what held-back producers would wait for an object.
+	// bulkLinger is the longest linger. The value is a tenth of what held-back producers would wait for an object.
 	bulkLinger = 25 * time.Millisecond
 	// noLingerFor is how long lingering stays disabled for a producer that was found waiting for its response. Only another linger can
 	// show that the producer's behavior has changed, and these retries cost the producer a fortieth of its time.
@@ -35,7 +35,7 @@ type refill struct {
 }
 
 // expect records the senders in buf that have reached their in-flight limit. They will send again when they get their responses, so expect
-// also sets how long the next commit may wait for them. It must be called before the batches of buf get their results.
+// also sets how long the next commit may wait for them. expect must be called before the batches of buf get their results.
 func (r *refill) expect(buf *buffer, commitTime time.Duration) {
 	r.senders = nil
 	r.until = time.Now().Add(min(commitTime/refillDivisor, maxRefillWait))
@@ -46,7 +46,7 @@ func (r *refill) expect(buf *buffer, commitTime time.Duration) {
 	}
 }
 
-// isPending reports whether any expected sender has yet to refill its window. It drops leading senders that have refilled.
+// isPending reports whether any expected sender has yet to refill its window. Leading senders that have refilled are dropped from the list.
 func (r *refill) isPending() bool {
 	for len(r.senders) > 0 && r.senders[0].hasFullWindow() {
 		r.senders = r.senders[1:]
@@ -54,10 +54,10 @@ func (r *refill) isPending() bool {
 	return len(r.senders) > 0
 }
 
-// isUrgent reports whether the producer may be blocked on this batch, in which case the commit must not linger, that is, wait for more
-// batches.
+// isUrgent reports whether the producer may be blocked on this batch, in which case the commit must not linger (wait for more batches).
 func (b *Batch) isUrgent() bool {
 	s := b.request.sender
+	// LatencyInline means that the topic leaves the choice of path to the broker. mostRequests is the sender's peak of requests in flight.
 	hasNoHurry := b.request.heldBack && b.Latency == ops.LatencyInline && b.TransactionalID == ""
 	canSendMore := s.mostRequests == usualInFlight && !s.hasFullWindow() // any other limit is unknown
 	mayWait := hasNoHurry && canSendMore
@@ -74,9 +74,9 @@ func (buf *buffer) noteIdleSenders(now time.Time) {
 	}
 }
 
-// awaitMore delays the queue's next commit so that more batches can join it: either no batch in the buffer is urgent (a linger), or senders
-// that just got responses are about to send again (a refill). It returns when the buffer is full, which a second buffer shows, or when the
-// wait is over. The caller holds w.mu, which awaitMore releases while it waits.
+// awaitMore delays the queue's next commit so that more batches can join, in two cases: either no batch in the buffer is urgent (a linger),
+// or senders that just got responses are about to send again (a refill). The wait ends when the time is up, or when the buffer is full,
+// which a second buffer shows. The caller holds w.mu, which awaitMore releases while it waits.
 func (w *Writer) awaitMore(q *inlineQueue) {
 	for len(q.buffers) == 1 {
 		buf := q.buffers[0]
@@ -90,6 +90,7 @@ func (w *Writer) awaitMore(q *inlineQueue) {
 		}
 		if wait <= 0 {
 			if lingers {
+				// Senders that sent nothing late in the linger were waiting for their responses, so commits stop lingering for them.
 				buf.noteIdleSenders(time.Now())
 			}
 			return

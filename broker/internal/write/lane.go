@@ -27,7 +27,7 @@ type lane struct {
 	lastDone     <-chan struct{} // closed when the batches of the last closed object have their results
 }
 
-// newLane returns an idle lane. Its lastDone is already closed, because the first object has no earlier object to wait for.
+// newLane returns an idle lane. lastDone is already closed, because the first object has no earlier object to wait for.
 func newLane(p path, maxInFlight int) lane {
 	none := make(chan struct{})
 	close(none)
@@ -56,7 +56,8 @@ func (w *Writer) objectFor(l *lane, b *Batch) *buffer {
 	return l.open
 }
 
-// openObject starts an object, and the timer that closes it.
+// openObject starts an object, the timer that closes the object, and the periodic reviews that reroute or fail batches if the object is
+// slow to commit.
 func (w *Writer) openObject(l *lane) {
 	o := w.newBuffer(l.path)
 	l.open = o
@@ -83,7 +84,8 @@ func (w *Writer) closeIfOverdue(l *lane) {
 	}
 }
 
-// closeObject closes the open object, and uploads and commits it in the background.
+// closeObject closes the open object, and starts the upload and the commit in the background. A lane's objects are committed in order: each
+// waits for the previous object's done channel.
 func (w *Writer) closeObject(l *lane) {
 	o := l.open
 	o.isClosed = true
@@ -109,7 +111,8 @@ func (w *Writer) closeObject(l *lane) {
 	}()
 }
 
-// storeObject uploads and commits an object. Even after a failure, it returns only once the lane's previous object has its results.
+// storeObject uploads and commits an object. place is the object's place in the upload window. Even after a failure, storeObject returns
+// only once the lane's previous object has its results, which previousDone signals.
 func (w *Writer) storeObject(o *buffer, place *upload, previousDone <-chan struct{}) outcome {
 	if placed := o.layOut(); w.uploadInTurn(o, placed, place, previousDone) {
 		return w.commit(file{buffer: o}, placed)
@@ -120,13 +123,14 @@ func (w *Writer) storeObject(o *buffer, place *upload, previousDone <-chan struc
 }
 
 // uploadInTurn uploads an object, and then waits until the lane's previous object and any predecessors on other paths have their results.
-// It reports whether the object is ready to commit. The upload is retried until the latest deadline of the object's batches.
+// The result is true if the object is ready to commit. The upload is retried until the latest deadline of the object's batches.
 func (w *Writer) uploadInTurn(o *buffer, placed []placedBatch, place *upload, previousDone <-chan struct{}) bool {
 	ctx, cancel := context.WithDeadline(o.ctx, o.deadline())
 	defer cancel()
 	body := o.content(placed)
 	defer body.Release()
 	if o.path == pathObject {
+		// The number of rows (one per partition) that the commit adds to the control plane determines the next commit interval.
 		w.lastRows.Store(rowsOf(placed))
 	}
 	began := time.Now()
@@ -146,7 +150,7 @@ func (w *Writer) uploadInTurn(o *buffer, placed []placedBatch, place *upload, pr
 }
 
 // awaitOtherPaths blocks until no batch of the object has a pending predecessor on another path. No batch can gain such a predecessor
-// afterwards.
+// afterwards. Only regular objects wait, because a batch enters any other path only if all predecessors are on that path too.
 func (w *Writer) awaitOtherPaths(o *buffer) {
 	if o.path != pathObject {
 		return

@@ -30,8 +30,8 @@ func (buf *buffer) layOut() []placedBatch {
 }
 
 // content returns the bytes of an object in the order of placed. Normally the result references the request buffers without copying. The
-// batches are copied if the read cache would otherwise retain over a quarter more memory than the object's size, as with tiny batches or
-// with requests whose other batches went inline.
+// batches are copied if the read cache would otherwise retain request buffers (Batch.Frame) that exceed the object's size by over a
+// quarter, as with tiny batches or with requests whose other batches went inline.
 func (buf *buffer) content(placed []placedBatch) *buffers.Chain {
 	if !slices.ContainsFunc(placed, func(b placedBatch) bool { return b.Frame == nil }) {
 		chain := buffers.NewChain()

@@ -19,9 +19,9 @@ func (w *Writer) PrepareToLeave() {
 	w.isDraining = true
 }
 
-// Suspend takes the writer out of service. It fails the pending batches with a retriable error, without waiting for the control plane.
-// Batches that are added before Resume fail too. A commit that was already sent may still be applied. Batches with acks=0 are still stored
-// if they can go inline.
+// Suspend takes the writer out of service. The pending batches fail with a retriable error, without waiting for the control plane. Batches
+// that are added before Resume fail too. A commit that was already sent may still be applied. Batches with acks=0 are still stored if they
+// can go inline.
 func (w *Writer) Suspend() {
 	w.update(func() {
 		w.isSuspended = true
@@ -46,7 +46,8 @@ func (w *Writer) mayStore(b *Batch) bool {
 	return w.ctx.Err() == nil && (b.Unacknowledged || !w.isSuspended)
 }
 
-// failUnstorable fails the pending batches that the writer may no longer store.
+// failUnstorable fails the pending batches that the writer may no longer store: all batches once the writer has stopped, and all except
+// those with acks=0 while the writer is suspended.
 func (w *Writer) failUnstorable() {
 	for _, r := range w.routes {
 		for _, b := range slices.Clone(r.batches) {
@@ -68,8 +69,9 @@ func (w *Writer) isAtRisk(b *Batch) bool {
 }
 
 // moveIfAtRisk takes the batches of a route with acks=0 out of their objects, so that they go inline while the broker is leaving. Batches
-// that do not fit into the bulk queue return to objects, and may be moved at a later review.
+// that do not fit into the bulk queue return to objects, and may be moved at a later review (the periodic check of a slow object).
 func (w *Writer) moveIfAtRisk(r *route) {
+	// Only batches that are in regular objects and not yet being committed can move.
 	if !r.canMove() {
 		return
 	}
@@ -90,7 +92,8 @@ func (w *Writer) moveIfAtRisk(r *route) {
 		w.reroute(r)
 		return
 	}
-	// A batch that is too large for a Raft log entry must not keep the batches of other connections in their objects.
+	// A batch that is too large for a Raft log entry must not keep the batches of other connections in their objects. Producers with acks=0
+	// and without idempotence share one route per partition, so that route is split by connection.
 	isHeldUp := func(b *Batch) bool {
 		return b.request.sender != placed[tooLarge].request.sender && w.inline.canForceInline(b)
 	}

@@ -54,6 +54,7 @@ func newMetrics(r prometheus.Registerer) *metrics {
 		inlineRefused: counter("inline_refused_total",
 			"Commits whose inline bytes were rejected and uploaded to the object store instead."),
 	}
+	// Export the series with empty labels from the start.
 	m.heldBack.WithLabelValues("", "")
 	return m
 }

@@ -34,7 +34,7 @@ func (w *Writer) deliverResults(o outcome) {
 	}
 }
 
-// failUpload fails the batches of an object that was not uploaded. For an idempotent producer it records the last failed batch, so that
+// failUpload fails the batches of an object that was not uploaded. For an idempotent producer, the last failed batch is recorded, so that
 // later batches that continue the sequence are rejected on arrival.
 func (w *Writer) failUpload(o *buffer) {
 	for _, b := range o.remaining() {
@@ -60,8 +60,8 @@ func (w *Writer) failCommit(buf *buffer) {
 	}
 }
 
-// respond delivers the control plane's result to each batch of a commit. Only afterwards does it fail the successors of rejected batches,
-// because a successor in the same commit may have been accepted.
+// respond delivers the control plane's result to each batch of a commit. The successors of rejected batches fail only afterwards, because a
+// successor in the same commit may have been accepted.
 func (w *Writer) respond(o outcome) {
 	now := time.Now()
 	if o.inlineBytes != nil {
@@ -79,7 +79,8 @@ func (w *Writer) respond(o outcome) {
 			w.producers.noteCommitted(b.Batch)
 			w.metrics.produced.Add(float64(len(b.Records)))
 			w.finish(b.Batch, o.resultOf(b.Batch, committed))
-		// No retry can fill the gap before this batch, so the producer must reset its sequence.
+		// The producer will resend no earlier batch (FirstInLine). No retry can fill the gap before this batch, so the producer must reset
+		// its sequence.
 		case committed.Error == ops.OutOfOrderSequence && b.FirstInLine:
 			w.failAlone(b.Batch, kerr.UnknownProducerID)
 		default:
@@ -99,6 +100,7 @@ func (w *Writer) respond(o outcome) {
 // trial.
 func (w *Writer) endRounds(placed []placedBatch, now time.Time) {
 	for _, b := range placed {
+		// The batches of the current round have serials above afterSerial.
 		if s := b.request.sender; b.serial > s.rounds.afterSerial {
 			s.endRound(now)
 			w.considerTrial(s, now)
@@ -106,7 +108,7 @@ func (w *Writer) endRounds(placed []placedBatch, now time.Time) {
 	}
 }
 
-// noteResponse updates the sender's round and the held-back statistics after the inline commit of a batch. It ignores batches in objects.
+// noteResponse updates the sender's round and the held-back statistics after the inline commit of a batch. Batches in objects are ignored.
 func (w *Writer) noteResponse(b *Batch, now time.Time) {
 	s := b.request.sender
 	if w.inline.queueOf(b.buffer.path) == nil {
@@ -114,6 +116,7 @@ func (w *Writer) noteResponse(b *Batch, now time.Time) {
 	}
 	s.restartRound(now)
 	s.lastInline = max(s.lastInline, b.serial)
+	// Count only topics that leave the choice of path to the broker (LatencyInline).
 	if b.request.heldBack && b.Latency == ops.LatencyInline {
 		w.heldBack.add(b.ClientID, b.Topic, len(b.Records), now)
 	}
@@ -121,6 +124,7 @@ func (w *Writer) noteResponse(b *Batch, now time.Time) {
 
 // resultOf converts the control plane's response for a committed batch into the batch's Result.
 func (f file) resultOf(b *Batch, committed *ops.CommittedBatch) Result {
+	// LoggedBytes is the batch's share of the inline bytes. Differs marks a duplicate whose records differ from the earlier batch.
 	result := Result{
 		BaseOffset: committed.AssignedBaseOffset, LogStartOffset: committed.LogStartOffset, LogAppendTime: -1,
 		LoggedBytes: f.shareOf(b), Duplicate: committed.Duplicate,
@@ -141,8 +145,8 @@ func (f file) shareOf(b *Batch) int {
 
 // errorFor returns the Kafka error for a batch that the control plane rejected. The first out-of-order rejection of a sequence becomes a
 // retriable error, because a client that has changed brokers may still have the preceding batches in flight at the old broker. The client
-// retries after those batches complete. On that retry a real gap is reported, and a producer that the state does not know starts at this
-// sequence.
+// retries after the preceding batches complete. On the retry a real gap is reported, and a producer that the state does not know starts at
+// this sequence.
 func (w *Writer) errorFor(b *Batch, code ops.Code) *kerr.Error {
 	if code == ops.OutOfOrderSequence && !w.producers.wasOutOfOrder(b) {
 		w.producers.noteOutOfOrder(b)

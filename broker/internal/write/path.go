@@ -34,15 +34,16 @@ func (w *Writer) choosePath(r *route, now time.Time) (_ path, mayGo bool) {
 		}
 		return fastest, true
 	}
-	// The batch must not overtake its predecessors, so it waits for their results before taking its own path. If batches always followed
-	// their predecessors, a steadily written partition would never leave the object store. The batch does go into an object if that costs
-	// no time: when the predecessors' object is still open, or when a later batch needs an object anyway.
+	// The batch must not overtake its predecessors, and so waits for their results before taking the fastest path. If batches always
+	// followed their predecessors, a steadily written partition would never leave the object store. The batch does go into an object if no
+	// time is lost: when the predecessors' object is still open, or when a later batch needs an object anyway.
 	newest := r.batches[len(r.batches)-1]
 	costsNoTime := r.batches[r.placed-1].buffer == w.objects.open || w.fastestPath(newest, now) == pathObject
 	return pathObject, costsNoTime
 }
 
-// fastestPath returns the path that a batch would take if it had no predecessors to wait for.
+// fastestPath returns the path that a batch would take without any predecessors to wait for. A light batch, whose sender has few bytes
+// pending, takes the express lane while regular uploads have a backlog.
 func (w *Writer) fastestPath(b *Batch, now time.Time) path {
 	if q := w.queueFor(b); q != nil && q.accepts(b, now) {
 		return q.path
@@ -61,7 +62,8 @@ func (w *Writer) queueFor(b *Batch) *inlineQueue {
 		return &inline.bulk
 	case !inline.takesAsSmall(b):
 		return nil
-	// A small batch follows its route onto the other fast paths, since it would have to wait for them anyway.
+	// A small batch follows its predecessors onto the express or bulk path, since the batch would have to wait for them anyway. For the
+	// express path the result is nil, and fastestPath chooses the lane.
 	case b.route.isOn(pathExpress):
 		return nil
 	case b.route.isOn(pathBulk):

@@ -57,7 +57,8 @@ func (t *producerTable) find(b *Batch) *producerRecord {
 	return nil
 }
 
-// recordFailure returns the record of the batch's producer, creating the record if necessary, and marks it as the most recent failure.
+// recordFailure returns the record of the batch's producer, creating the record if necessary, and marks the record as the most recent
+// failure. A full table first evicts the oldest record.
 func (t *producerTable) recordFailure(b *Batch) *producerRecord {
 	key := producerOf(b)
 	if t.byKey[key] == nil {

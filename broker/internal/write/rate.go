@@ -4,8 +4,8 @@ import "time"
 
 const rateSeconds = 10
 
-// rate measures bytes over a sliding window of rateSeconds. It has hysteresis: high is set above the limit, and cleared below half the
-// limit. Otherwise a load near the limit would change paths every second, and its short rounds would look blocked.
+// rate measures bytes over a sliding window of rateSeconds. The flag has hysteresis: high is set above the limit, and cleared below half
+// the limit. Otherwise a load near the limit would change paths every second, and the short rounds would look blocked.
 type rate struct {
 	limit  int64 // bytes per second
 	began  time.Time
@@ -15,9 +15,11 @@ type rate struct {
 	high   bool
 }
 
-// add advances the window to now, counts the bytes, and updates high. Adding 0 bytes only advances the window.
+// add advances the window to now, counts the bytes, and updates high. Adding 0 bytes only advances the window. high is set above the limit,
+// and stays set until the rate falls below half the limit.
 func (r *rate) add(bytes int, now time.Time) {
 	second := int64(now.Sub(r.began) / time.Second)
+	// r.bytes is a ring with one slot per second. Clear the slots of the seconds that have passed.
 	for r.second = max(r.second, second-rateSeconds); r.second < second; {
 		r.second++
 		r.sum -= r.bytes[r.second%rateSeconds]
@@ -37,6 +39,7 @@ func (r *rate) isHighWith(bytes int) bool {
 
 // remove subtracts part from r, and resets part. part must have counted a subset of r's bytes, from the same start.
 func (r *rate) remove(part *rate, now time.Time) {
+	// Adding 0 bytes advances both windows to now, so that their per-second slots line up. The final add recomputes r.high.
 	part.began = r.began
 	part.add(0, now)
 	r.add(0, now)

@@ -24,11 +24,12 @@ type request struct {
 }
 
 // Add accepts the batches of one Produce request, in order. Each batch's Done is called exactly once. The caller must wait for the returned
-// delay before it handles the sender's next request.
+// delay before handling the sender's next request; the delay throttles a held-back producer to the budget.
 func (w *Writer) Add(s *Sender, batches []*Batch) (delay time.Duration) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	now := time.Now()
+	// The sender's rate of small batches shares the start of the broker's rate, so that rate.remove can subtract one from the other.
 	s.small.began = w.inline.rate.began
 	summary, bytes := w.summarizeRequest(batches)
 	r := &request{
@@ -39,6 +40,7 @@ func (w *Writer) Add(s *Sender, batches []*Batch) (delay time.Duration) {
 	if canChoose && w.budget.configured > 0 {
 		r.heldBack, delay = w.classifySender(s, summary, now)
 	}
+	// Small batches of a sender that sends very little (quiet), or has done so for a while (steady), may go inline at a high overall rate.
 	r.quiet = w.inline.isQuiet(s, bytes, now)
 	r.steady = r.quiet && s.isSteady(now)
 	overloaded := w.uploader.window.isSlow()
@@ -65,6 +67,7 @@ func (w *Writer) Add(s *Sender, batches []*Batch) (delay time.Duration) {
 	if r.heldBack { // wake a lingering commit: even a request on another path may have filled the producer's window
 		wake.One(w.inline.bulk.arrived)
 	}
+	// Under backpressure, senders take turns of one request each. This request ends the sender's turn.
 	if s.endTurn != nil {
 		s.endTurn()
 		s.endTurn = nil
@@ -72,7 +75,8 @@ func (w *Writer) Add(s *Sender, batches []*Batch) (delay time.Duration) {
 	return delay
 }
 
-// rejection returns the error with which a batch is rejected on arrival, or nil. The caller holds w.mu, as for accept.
+// rejection returns the error with which a batch is rejected on arrival, or nil. A batch is rejected if the writer is suspended or stopped,
+// or if the batch continues the sequence of a batch whose upload failed. The caller holds w.mu, as for accept.
 func (w *Writer) rejection(b *Batch) *kerr.Error {
 	switch {
 	case !w.mayStore(b):
@@ -83,12 +87,13 @@ func (w *Writer) rejection(b *Batch) *kerr.Error {
 	return nil
 }
 
-// accept numbers a batch, appends it to its route, and places it in a buffer if the route's order allows that.
+// accept numbers a batch and appends the batch to its route. If the route's order allows, the batch is placed in a buffer immediately.
 func (w *Writer) accept(b *Batch, r *request) {
 	w.lastSerial++
 	r.sender.lastSent = w.lastSerial
 	b.serial = w.lastSerial
 	b.request = r
+	// The rate of small batches decides whether such batches go inline. Batches that must go inline anyway do not count.
 	if !w.mustGoInline(b) && w.inline.isSmall(b) {
 		w.inline.countSmall(b, r.arrived)
 	}
@@ -96,8 +101,9 @@ func (w *Writer) accept(b *Batch, r *request) {
 	w.advanceRoutes(r.arrived)
 }
 
-// summarizeRequest summarizes the batches whose topics let the broker choose between inline and object. It also returns the
-// total size of all batches.
+// summarizeRequest summarizes the batches whose topics let the broker choose between inline and object (LatencyInline), for the decision
+// whether the producer is held back. r.bytes is the size of the batches that could go inline, and r.large means that the producer
+// accumulates batches above the small queue's limit. bytes is the total size of all batches.
 func (w *Writer) summarizeRequest(batches []*Batch) (r requestSummary, bytes int) {
 	for _, b := range batches {
 		bytes += len(b.Records)

@@ -10,13 +10,14 @@ import (
 // fails them early.
 
 const (
-	// reviewAfter is the age at which an object is first reviewed. A batch fails early only if it has waited that long, and uploads have
-	// been failing for that long.
+	// reviewAfter is the age at which an object is first reviewed. A batch fails early only after waiting this long, and only if uploads
+	// have been failing for as long.
 	reviewAfter    = 2 * time.Second
 	reviewInterval = time.Second
 )
 
-// startReviews schedules periodic reviews of an object until no batch is left in it. The caller holds w.mu, as for the functions below.
+// startReviews schedules periodic reviews of an object until the object has no pending batch. A review reroutes or fails batches of an
+// object that is slow to commit. The caller holds w.mu, as for the functions below.
 func (w *Writer) startReviews(o *buffer) {
 	o.review = time.AfterFunc(reviewAfter, func() {
 		w.update(func() {
@@ -28,8 +29,8 @@ func (w *Writer) startReviews(o *buffer) {
 	})
 }
 
-// review moves the at-risk routes of a slow object inline. During an outage it also fails some batches early; otherwise it moves light
-// routes to the express path.
+// review handles an object that is slow to commit. If the broker is leaving, routes with acks=0 move inline. During an outage, some batches
+// also fail early. Otherwise, light routes, whose senders have few bytes pending, move to the express path.
 func (w *Writer) review(o *buffer) {
 	inOutage := w.uploader.window.failingFor() >= reviewAfter
 	for _, r := range routesOf(o.remaining()) {
@@ -48,7 +49,8 @@ func (w *Writer) review(o *buffer) {
 // if the broker is draining, the producer should move to another broker. Any other batch waits for the object store until its deadline.
 //
 // A producer without idempotence appends its retries behind its later records. If the producer has many requests in flight, as librdkafka
-// does, early failures would reorder thousands of records. Its responses wait instead, while its small writes are still read and stored.
+// does, early failures would reorder thousands of records. Such a producer's responses wait instead, while small writes are still read and
+// stored.
 func (w *Writer) failEarly(o *buffer) {
 	e := kerr.NotEnoughReplicas
 	if w.isDraining {
@@ -57,6 +59,7 @@ func (w *Writer) failEarly(o *buffer) {
 	for _, b := range o.remaining() {
 		s := b.request.sender
 		wouldReorder := !b.isIdempotent() && s.pendingRequests > usualInFlight
+		// The sender has a batch committed inline from this request or a later one, whose response waits behind b.
 		holdsUpResponses := s.lastInline >= b.request.firstSerial && !wouldReorder
 		hasWaited := b.state == stateBuffered && time.Since(b.request.arrived) >= reviewAfter
 		if hasWaited && !b.Unacknowledged && (holdsUpResponses || w.isDraining) {

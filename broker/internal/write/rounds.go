@@ -43,7 +43,8 @@ type rounds struct {
 	sizes [usualInFlight]int // the sizes of the sender's latest requests, the oldest first
 }
 
-// noteRequest adds a request to the sender's current round. bytes is the total size of the request.
+// noteRequest adds a request to the sender's current round. bytes is the total size of the request, and summary.bytes is the part that
+// could go inline. r.sizes keeps the sizes of the latest requests, the oldest first.
 func (s *Sender) noteRequest(summary requestSummary, bytes int, now time.Time) {
 	r := &s.rounds
 	r.bytes += summary.bytes
@@ -82,8 +83,8 @@ func (r *rounds) isCaughtUp() bool {
 // has more to send.
 func (r *rounds) hasBacklog() bool { return 2*r.sizes[len(r.sizes)-1] >= slices.Max(r.sizes[:]) }
 
-// endRound records the verdict of the current round and starts the next round. It must be called after the batches of the object have their
-// results.
+// endRound records the verdict of the current round and starts the next round. endRound must be called after the batches of the object have
+// their results.
 func (s *Sender) endRound(now time.Time) {
 	r := &s.rounds
 	copy(r.ended[:], r.ended[1:])
@@ -94,15 +95,19 @@ func (s *Sender) endRound(now time.Time) {
 // classifyRound classifies the current round: the producer kept up, was blocked by the object store's latency, or showed neither.
 func (s *Sender) classifyRound(now time.Time) verdict {
 	r := &s.rounds
+	// mostRequests is the peak of requests in flight: r's in this round, and s's on the connection. A higher peak implies a higher limit.
 	usedAllRequests := r.mostRequests == usualInFlight && s.mostRequests == usualInFlight
 	// Only small batches limit what five requests can carry.
 	isAtItsLimit := usedAllRequests && !r.hasLargeBatch
-	// Before its first request, the producer was busy with other work. If that work took most of the round, a faster response gains little.
+	// Before its first request, the producer was busy with other work. If the other work took most of the round, a faster response gains
+	// little.
 	beganLate := r.firstRequest.Sub(r.began) > now.Sub(r.firstRequest)
 	wasIdleDuringUpload := s.pendingRequests == 0
 	switch {
+	// isCaughtUp means that the round's last requests were small, so the producer had run out of data.
 	case r.mostRequests >= usualInFlight && r.isCaughtUp():
 		return roundKeptUp
+	// suitsObjects means that the round had a request with large batches, which belongs in an object anyway.
 	case beganLate || r.suitsObjects:
 		return roundUnclear
 	case isAtItsLimit || wasIdleDuringUpload:
@@ -113,7 +118,7 @@ func (s *Sender) classifyRound(now time.Time) verdict {
 
 // areBlocked reports whether the last round and at least one of the two rounds before it were blocked. A burst that takes two rounds may
 // look blocked in only one round. A steady producer looks blocked in its first rounds, but not after its records have accumulated. A round
-// is blocked if the producer had to wait for the object store's response before it could send more.
+// is blocked if the producer could not send more until the object store responded.
 func (r *rounds) areBlocked() bool {
 	wasBlocked := r.ended[0].verdict == roundBlocked || r.ended[1].verdict == roundBlocked
 	return wasBlocked && r.ended[2].verdict == roundBlocked

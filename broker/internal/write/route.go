@@ -7,8 +7,8 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// route holds the pending batches of one producer in one partition, which are committed in order of arrival. Each path preserves that order
-// among its own batches. Two rules preserve the order across paths:
+// route holds the pending batches of one producer in one partition, which are committed in order of arrival. Each path preserves this order
+// among the path's own batches. Two rules preserve the order across paths:
 //   - a batch enters pathObject immediately, and its object is committed after the earlier batches on another path have their results;
 //   - a batch enters any other path only if all earlier batches are on that path too.
 //
@@ -62,6 +62,8 @@ func (w *Writer) enterRoute(b *Batch) {
 	w.appendToRoute(key, b)
 }
 
+// appendToRoute appends a batch to the route with the given key, and creates the route if necessary. latestEpoch tracks the highest
+// producer epoch, which can show that the producer has abandoned earlier batches.
 func (w *Writer) appendToRoute(key routeKey, b *Batch) {
 	r := w.routes[key]
 	if r == nil {
@@ -102,15 +104,15 @@ func (w *Writer) advanceRoutes(now time.Time) {
 }
 
 // reroute takes all batches of a route out of their buffers, so that their paths are chosen again. The caller guarantees that none of the
-// batches is committed, or ever will be from its current buffer.
+// batches is committed, or ever will be from the current buffer.
 func (w *Writer) reroute(r *route) {
 	for _, b := range r.batches[:r.placed] {
 		w.setState(b, stateWaiting, nil)
 	}
 }
 
-// splitRoute moves the batches of a shared route to one route per connection. Each new route lasts until it is empty. No batch of the
-// shared route may be placed.
+// splitRoute moves the batches of a shared route to one route per connection. Each new route lasts until empty. No batch of the shared
+// route may be placed.
 func (w *Writer) splitRoute(shared *route) {
 	for _, b := range shared.batches {
 		w.appendToRoute(ownRouteKey(b), b)
@@ -119,8 +121,8 @@ func (w *Writer) splitRoute(shared *route) {
 	shared.batches = nil
 }
 
-// AwaitProducer blocks until the batches that an idempotent producer currently has pending in a partition have their results. It returns an
-// error if ctx ends first.
+// AwaitProducer blocks until the batches that an idempotent producer currently has pending in a partition have their results. The error is
+// non-nil if ctx ends first.
 func (w *Writer) AwaitProducer(ctx context.Context, log ops.LogRef, producerID int64) error {
 	stop := context.AfterFunc(ctx, func() {
 		w.mu.Lock()

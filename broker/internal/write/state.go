@@ -33,7 +33,7 @@ var transitions = [...][]state{
 	stateDone:       {stateWaiting}, // only as a copy that is added again
 }
 
-// setState is the only function that changes the state of a batch. It keeps the batch's route, buffer and sender consistent with the state.
+// setState is the only function that changes the state of a batch. The batch's route, buffer and sender are kept consistent with the state.
 // into is the buffer for stateBuffered, and nil otherwise. The caller holds w.mu, as for all functions in this file except update.
 func (w *Writer) setState(b *Batch, to state, into *buffer) {
 	from := b.state
@@ -45,6 +45,7 @@ func (w *Writer) setState(b *Batch, to state, into *buffer) {
 		w.leaveBuffer(b)
 	}
 	switch {
+	// The batch is being accepted. A retry is a copy of a finished batch, and so starts in stateDone.
 	case from == stateNew || from == stateDone:
 		w.countPending(b, 1)
 		w.enterRoute(b)
@@ -55,6 +56,7 @@ func (w *Writer) setState(b *Batch, to state, into *buffer) {
 		b.route.remove(b)
 	}
 	if to == stateWaiting || to == stateDone {
+		// The route's waiting batches may now be placed: the next advanceRoutes checks.
 		w.markChanged(b.route)
 	}
 }

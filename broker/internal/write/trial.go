@@ -4,14 +4,15 @@ import "time"
 
 // A producer is held back if the latency of the object store caps its throughput, because the producer keeps little in flight. A held-back
 // producer writes inline, within the broker's budget. A producer whose rounds are blocked first gets a trial of inline writes, and stays
-// inline for as long as its throughput exceeds what it achieved through the object store. Writer.mu guards everything in this file.
+// inline for as long as the throughput is higher than through the object store. Writer.mu guards everything in this file.
 const (
 	// speedUp is the factor by which inline writes must raise a producer's throughput within trialTime. The factor exceeds what a steady
 	// producer achieves by sending the records that accumulated during its last round.
 	speedUp   = 1.5
 	trialTime = 2 * time.Second
 	// requiredPasses is 2 because a producer that is still starting up gets faster on any path. After the first pass, the producer returns
-	// to the object store, to check that it is slow there again. A pass within clearPassTime is decisive, and needs no second trial.
+	// to the object store, to check that the producer is slow there again. A pass within clearPassTime is decisive, and needs no second
+	// trial.
 	requiredPasses = 2
 	clearPassTime  = trialTime / 8
 	// recheckInterval is the period over which a producer must keep exceeding its bucketRate to stay inline.
@@ -30,7 +31,7 @@ type trial struct {
 	heldBack   bool
 	passes     int     // consecutive trials passed
 	bucketRate float64 // the sender's estimated throughput through the object store, in bytes per second
-	// sentBytes counts the bytes sent after since, which is when the trial began or when the sender last met its requirement.
+	// sentBytes counts the bytes sent after since, which is when the trial began or when the sender last met the requirement.
 	sentBytes int
 	since     time.Time
 	// A bucketRate that was measured on a slow object store is valid only for term, until expiresAt, because the store may recover
@@ -57,16 +58,16 @@ func (w *Writer) classifySender(s *Sender, r requestSummary, now time.Time) (hel
 	inFlight := s.pendingBytes + r.bytes
 	// Large batches are fast through the object store, unless the producer waits after only a few batches.
 	suitsObjects := r.large && (r.transactional || inFlight > maxBurst)
-	// A transactional producer always waits for its records before it ends the transaction, so it needs neither blocked rounds nor
-	// rechecks.
+	// A transactional producer always waits for its records before ending the transaction. Once the rate of small batches is too high for
+	// the small queue, such a producer therefore counts as held back without blocked rounds or rechecks of its throughput.
 	waitsForEnd := r.transactional && w.inline.rate.isHighWith(r.bytes)
 	s.rounds.suitsObjects = s.rounds.suitsObjects || suitsObjects
 	switch {
 	case suitsObjects && r.transactional: // without a pause, the next small batch would go inline again
 		t.returnToBucket(now, minTrialPause)
 	case t.heldBack && !r.transactional:
-		// The object store would accept everything in flight in each round, so raise the estimate accordingly. Otherwise a steady producer
-		// would pass by sending its startup backlog.
+		// bucketRate estimates the throughput through the object store, which would accept everything in flight in each round. Raise the
+		// estimate accordingly, or a steady producer would pass the trial by sending its startup backlog.
 		t.bucketRate = max(t.bucketRate, float64(inFlight)/w.longestRound().Seconds())
 		w.checkSpeedup(s, r.bytes, now)
 	// The producer skips the trial: with a bucketRate of 0 and an immediate confirmation, it goes inline now.
@@ -77,7 +78,7 @@ func (w *Writer) classifySender(s *Sender, r requestSummary, now time.Time) (hel
 	if !t.heldBack || suitsObjects {
 		return false, 0
 	}
-	// The budget would make the producer slower than it is through the object store.
+	// The budget would make the producer slower than through the object store.
 	if w.budget.share(now) < t.bucketRate || w.budget.delay(r.bytes, now) > maxDelay {
 		t.fail(now)
 		return false, 0
@@ -86,8 +87,8 @@ func (w *Writer) classifySender(s *Sender, r requestSummary, now time.Time) (hel
 	return true, min(w.budget.spend(s, r.bytes, now), maxDelay) // excess delay stays as debt, which ends the inline writes
 }
 
-// considerTrial runs after each round of a sender. It starts a trial if the recent rounds were blocked and the sender's share of the budget
-// is large enough to pass.
+// considerTrial runs after each round of a sender, and starts a trial if the recent rounds were blocked. To pass, the sender must reach
+// speedUp times its throughput through the object store (bucketRate), so the sender's share of the budget must allow that rate.
 func (w *Writer) considerTrial(s *Sender, now time.Time) {
 	if !s.trial.mayBegin(now) {
 		return
@@ -98,7 +99,7 @@ func (w *Writer) considerTrial(s *Sender, now time.Time) {
 		return
 	}
 	t := &s.trial
-	// The object store is slow, so bucketRate may be too low, and expires after term.
+	// The object store is slow, so bucketRate may be too low. The estimate expires after term, which doubles with each such trial.
 	if s.rounds.medianTime() > w.longestRound() {
 		t.term = doubled(t.term)
 		t.expiresAt = now.Add(t.term)
@@ -127,8 +128,10 @@ func (s *Sender) startTrial(bucketRate float64, now time.Time) {
 	s.rounds = rounds{afterSerial: s.lastSent}
 }
 
-// checkSpeedup counts a request toward the sender's trial or recheck. The sender passes once it has sent enough bytes, and returns to the
-// object store if the time for the trial or recheck runs out first, or if the estimate of its throughput there (bucketRate) expires.
+// checkSpeedup counts a request toward the sender's trial, or toward the periodic recheck of a sender that has passed requiredPasses
+// trials. The sender passes by sending enough bytes within the period: speedUp times bucketRate in a trial, and bucketRate in a recheck.
+// bucketRate is the estimated throughput through the object store. The sender returns to the object store if the period ends first, or if
+// the estimate expires (term > 0: the estimate was made on a slow object store).
 func (w *Writer) checkSpeedup(s *Sender, bytes int, now time.Time) {
 	t := &s.trial
 	isConfirmed := t.passes == requiredPasses
@@ -156,8 +159,8 @@ func (w *Writer) checkSpeedup(s *Sender, bytes int, now time.Time) {
 	}
 }
 
-// confirmTrial keeps a producer inline for another recheckInterval. The producer's earlier bytes are removed from the rate of small
-// batches, where they would keep the small writes of other producers from going inline.
+// confirmTrial marks a producer's trial as passed, and keeps the producer inline for another recheckInterval. The producer's earlier bytes
+// are removed from the rate of small batches, where they would keep the small writes of other producers from going inline.
 func (w *Writer) confirmTrial(s *Sender, now time.Time) {
 	t := &s.trial
 	t.passes = requiredPasses

@@ -47,6 +47,7 @@ func (p *uploader) put(ctx context.Context, place *upload, key string, body *buf
 			}
 			return err
 		})
+		// errBacklog means that the upload waited too long for the upload window to finish in time, so a retry is pointless.
 		if err == nil || errors.Is(err, errBacklog) {
 			return err
 		}
@@ -57,7 +58,7 @@ func (p *uploader) put(ctx context.Context, place *upload, key string, body *buf
 	}
 }
 
-// Upload stores an object that the caller commits, and returns its key. If cache is set, the object is also passed to Config.Uploaded.
+// Upload stores an object that the caller commits, and returns the key. If cache is set, the object is also passed to Config.Uploaded.
 func (w *Writer) Upload(ctx context.Context, content []byte, cache bool) (string, error) {
 	w.mu.Lock()
 	key := w.nextKey()

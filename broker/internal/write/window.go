@@ -81,7 +81,7 @@ var (
 
 func newWindow() *window { return &window{limit: initialWindow} }
 
-// enter queues an upload behind all others of its kind. The caller must call leave.
+// enter queues an upload behind all others of the same kind, with express uploads ahead of regular uploads. The caller must call leave.
 func (w *window) enter(size int, express bool) *upload {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -104,7 +104,7 @@ func (w *window) leave(u *upload) {
 	w.admit(false)
 }
 
-// admit admits the oldest uploads that fit within the limit. With preempt, it also cancels and requeues admitted uploads that no longer
+// admit admits the oldest uploads that fit within the limit. With preempt, admit also cancels and requeues admitted uploads that no longer
 // fit. The caller holds w.mu.
 func (w *window) admit(preempt bool) {
 	var bytes int
@@ -127,6 +127,7 @@ func (w *window) admit(preempt bool) {
 			waiting++
 		}
 	}
+	// If any upload was waiting before, wake the waiters: some uploads may have been admitted.
 	if w.waiting.Swap(waiting) > 0 {
 		w.changed.Wake()
 	}
@@ -141,6 +142,7 @@ func (w *window) try(ctx context.Context, u *upload, put func(ctx context.Contex
 	if err != nil {
 		return err
 	}
+	// An attempt that takes this long lowers the window's limit without waiting for the outcome.
 	overdue := time.AfterFunc(overdueAfter, func() { w.noteOverdue(a) })
 	// A proxy can buffer a whole body immediately. A large upload to a slow store then shows no progress, but must not count as stalled.
 	err = put(storestall.Tolerate(ctx, 2*a.expected), congested)
@@ -158,8 +160,9 @@ func (w *window) try(ctx context.Context, u *upload, put func(ctx context.Contex
 	return err
 }
 
-// awaitAdmission blocks until the upload is admitted, and starts an attempt. It returns errBacklog if ctx ends first, or if a queued upload
-// is not expected to finish before ctx's deadline.
+// awaitAdmission blocks until the upload is admitted, and starts an attempt. The window calls preempt to cancel the attempt. congested
+// means that the upload had to wait or the object store is slow. The error is errBacklog if ctx ends first, or if a queued upload is not
+// expected to finish before ctx's deadline.
 func (w *window) awaitAdmission(ctx context.Context, u *upload, preempt context.CancelCauseFunc) (_ attempt, congested bool, _ error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -173,6 +176,7 @@ func (w *window) awaitAdmission(ctx context.Context, u *upload, preempt context.
 		}
 	}
 	// An upload that would finish after its producers have timed out takes bandwidth from uploads that producers are still waiting for.
+	// Small uploads are attempted anyway, as are uploads with acks=0 records (notResent).
 	expected := w.expectedTime(u)
 	needed := max(expected, min(w.slowness(), windowTime))
 	mayBeDropped := u.waited && u.size > lightBytes && !u.notResent
@@ -183,8 +187,8 @@ func (w *window) awaitAdmission(ctx context.Context, u *upload, preempt context.
 	return attempt{time.Now(), w.delivered, expected}, u.waited || w.slowness() > 0, nil
 }
 
-// expectedTime estimates how long a slow object store needs for this upload alone, from the throughput of the latest slow upload. It
-// returns 0 if no upload was slow within slowRateFor. The caller holds w.mu.
+// expectedTime estimates how long a slow object store needs for this upload alone, from the throughput of the latest slow upload. The
+// result is 0 if no upload was slow within slowRateFor. The caller holds w.mu.
 func (w *window) expectedTime(u *upload) time.Duration {
 	if time.Since(w.slowAt) > slowRateFor {
 		return 0
@@ -214,8 +218,8 @@ func (w *window) recentlyUploaded(now time.Time) (bytes int) {
 	return bytes
 }
 
-// noteDelivered records a successful upload and adjusts the limit. A fast upload never lowers the limit, because the object store may
-// simply have had little to do. The caller holds w.mu.
+// noteDelivered records a successful upload, and adjusts the limit to the bytes that the object store accepts in windowTime. A fast upload
+// never lowers the limit, because the object store may simply have had little to do. The caller holds w.mu.
 func (w *window) noteDelivered(u *upload, a attempt) {
 	now := time.Now()
 	took := now.Sub(a.began)
@@ -241,8 +245,8 @@ func (w *window) slowness() time.Duration {
 	return w.slowTook
 }
 
-// noteOverdue runs when an attempt has lasted overdueAfter. It lowers the limit to the measured throughput, and preempts the uploads that
-// no longer fit. If no upload has succeeded since the attempt began, the delay counts as a failure.
+// noteOverdue runs when an attempt has lasted overdueAfter. The limit falls to the measured throughput, and the uploads that no longer fit
+// are canceled and requeued. If no upload has succeeded since the attempt began, the delay counts as a failure.
 func (w *window) noteOverdue(a attempt) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

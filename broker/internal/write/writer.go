@@ -14,7 +14,7 @@ import (
 	"github.com/cpnode/cpnode/objectstore"
 )
 
-// Writer stores the batches of all connections and partitions of a broker. It is safe for concurrent use.
+// Writer stores the batches of all connections and partitions of a broker. A Writer is safe for concurrent use.
 type Writer struct {
 	plane      Plane
 	uploader   *uploader
@@ -32,8 +32,7 @@ type Writer struct {
 	ctx  context.Context
 	stop context.CancelFunc
 
-	// mu guards the fields below. It is taken before the lock of the uploader's window, and is not held during an upload or a
-	// commit.
+	// mu guards the fields below. mu is taken before the lock of the uploader's window, and is not held during an upload or a commit.
 	mu            sync.Mutex
 	completed     *sync.Cond // signalled when batches get their results
 	isDraining    bool

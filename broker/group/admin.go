@@ -46,6 +46,7 @@ func (c *Coordinator) visit(ctx context.Context, ids []string, inspect func(g *g
 					return
 				}
 				inspect(g, func(s adminResult) {
+					// Admin requests need to know whether the group certainly exists, and the epoch that fences their writes.
 					s.exists = g.exists()
 					s.epoch = g.epoch
 					replies[i] <- s
@@ -78,7 +79,8 @@ func (c *Coordinator) markDeleted(ctx context.Context, ids []string, all []admin
 	})
 }
 
-// markMissing sets GROUP_ID_NOT_FOUND for groups that have a row, but neither members nor offsets.
+// markMissing sets GROUP_ID_NOT_FOUND for groups that have a row, but neither members nor offsets. all holds the result for each of ids,
+// and is updated in place. The offsets are looked up only for groups that do not certainly exist.
 func (c *Coordinator) markMissing(ctx context.Context, ids []string, all []adminResult) {
 	var unsure []string
 	for i := range all {
@@ -172,6 +174,7 @@ func (g *group) describe() kmsg.DescribeGroupsResponseGroup {
 		if g.phase == stable {
 			each.ProtocolMetadata = m.metadata(g.protocol)
 		}
+		// In CompletingRebalance, assigned means that the leader's assignment has arrived but is not stored yet.
 		if g.phase != completing || !g.assigned {
 			each.MemberAssignment = m.assignment
 		}

@@ -9,8 +9,8 @@ import (
 )
 
 // Adopt claims the groups that have members but no live coordinator. If a broker stopped together with the consumers of a group, no request
-// would load that group again. The group would then keep its members forever, and its offsets would never expire. A broker calls Adopt
-// periodically, for example once a minute, and several brokers may do so concurrently. Errors come from the control plane.
+// would load the group again. The members would then stay forever, and the offsets would never expire. A broker calls Adopt periodically,
+// for example once a minute, and several brokers may do so concurrently. Errors come from the control plane.
 func (c *Coordinator) Adopt(ctx context.Context, alive func(brokerID int32, brokerEpoch int64) bool) error {
 	t := c.current()
 	if t == nil {

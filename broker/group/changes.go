@@ -7,15 +7,15 @@ import (
 )
 
 // A consumer-type group is stored as a sequence of changes, in the order in which they happened. Each write takes a prefix of the queued
-// changes, so the stored state is always a state that the group once had. In particular, the release of a partition is never stored after
-// the grant of that partition to its next owner.
+// changes, so the stored state is always an earlier state of the group. In particular, the release of a partition is never stored after the
+// grant of the partition to the next owner.
 
 // change is one queued update of the stored group. A change that names no member writes only the group's own row.
 type change struct {
 	removed string     // the id of a member whose row is deleted
 	row     *memberRow // the member row to write after the deletion; may be nil
 	state   []byte     // if not nil, replaces the stored state of a streams group
-	// staged leaves the group's own row unchanged. The stored group is classic at that point, so its member rows are ignored.
+	// staged leaves the group's own row unchanged. The stored group is classic at this point, so the member rows are ignored.
 	staged  bool
 	members int32 // the number of members after the change
 	bytes   int
@@ -24,7 +24,8 @@ type change struct {
 	stored bool
 }
 
-// record queues a change. The argument then, which may be nil, is called with 0 once the change is stored, or with a Kafka error code.
+// record queues a change. The callback named then, which may be nil, is called with 0 once the change is stored, or with a Kafka error
+// code.
 func (g *group) record(c *change, then func(code int16)) {
 	// The size is an estimate, with 32 bytes of overhead per change.
 	c.bytes = 32 + len(c.removed) + len(c.state)
@@ -90,7 +91,8 @@ func (g *group) takeChanges() *groupWrite {
 	s.bytes -= bytes
 	r := taken.request
 	last := taken.changes[n-1]
-	// A staged change belongs to a conversion between group types, and leaves the group's own row unchanged.
+	// A staged change belongs to a conversion between group types. The stored group is still or already classic, so the write leaves the
+	// group's own row unchanged.
 	r.MembersOnly = last.staged
 	if !last.staged {
 		r.Type = g.consumer.kind()
@@ -100,13 +102,15 @@ func (g *group) takeChanges() *groupWrite {
 	}
 	for _, c := range taken.changes {
 		if c.state != nil {
+			// c.state is the encoded state of a streams group. The latest state wins.
 			r.State = c.state
 		}
 	}
 	return taken
 }
 
-// memberStates encodes the latest row of each member that the changes affect. A removed member gets an entry without state.
+// memberStates encodes the latest row of each member that the changes affect. A removed member gets an entry without state. share is true
+// for a share group, whose entries also carry the client id.
 func memberStates(changes []*change, share bool) (states []ops.GroupMember) {
 	// done holds the member ids that already have an entry. The empty id is the removed field of a change that removes no member.
 	done := map[string]bool{"": true}

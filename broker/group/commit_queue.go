@@ -25,7 +25,8 @@ func (q *commitQueue) admits(group string) bool {
 	return q.bytes <= maxQueuedBytes+reservedBytes
 }
 
-// push appends a part to its group's backlog. A group without a backlog takes the last place in the round-robin order.
+// push appends a part to its group's backlog. A part is a commit, or a piece of a large commit. A group without a backlog takes the last
+// place in the round-robin order.
 func (q *commitQueue) push(p *commitPart) {
 	if q.backlogs == nil {
 		q.backlogs = map[string]*backlog{}
@@ -49,7 +50,8 @@ func (q *commitQueue) peek() *commitPart {
 	return q.turns[0].parts[0]
 }
 
-// pop removes and returns the next part, and gives the turn to the next group.
+// pop removes and returns the next part (a commit, or a piece of a large commit). The groups are served round-robin, so the part's group
+// moves to the end of q.turns, or leaves the queue if its backlog is empty.
 func (q *commitQueue) pop() *commitPart {
 	b := q.turns[0]
 	p := b.parts[0]

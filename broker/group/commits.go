@@ -63,6 +63,7 @@ func (g *group) checkCommit(r *Commit) int16 {
 	}
 	// A non-member, such as a tool that resets offsets, may commit while the group has no members.
 	if r.Generation < 0 && g.phase == empty {
+		// As in Kafka, such a commit creates the group.
 		g.created = true
 		return 0
 	}
@@ -76,6 +77,7 @@ func (g *group) checkCommit(r *Commit) int16 {
 	if r.Instance != "" {
 		instance = &r.Instance
 	}
+	// The sender is not a current member. If the group does not exist either, the error code depends on the kind of request.
 	if code := g.check(r.Member, instance); code != 0 {
 		switch {
 		case g.exists():
@@ -83,7 +85,7 @@ func (g *group) checkCommit(r *Commit) int16 {
 		case r.Transaction != nil:
 			return kerr.GroupIDNotFound.Code
 		case r.WithoutEpoch:
-			return kerr.IllegalGeneration.Code // as Kafka responds for an unknown group
+			return kerr.IllegalGeneration.Code // as Kafka responds below version 9
 		case g.term.clusterEpoch() > 0: // a restore may have removed the group; this code makes its members rejoin
 			return kerr.UnknownMemberID.Code
 		}
@@ -110,6 +112,7 @@ type commit struct {
 	done chan struct{}
 }
 
+// isDone reports whether the offset commit has its outcome.
 func (w *commit) isDone() bool {
 	select {
 	case <-w.done:
@@ -151,8 +154,8 @@ type commits struct {
 }
 
 // Each request costs a Raft log entry, so requests are at least commitLinger apart. The linger is skipped for a client that commits again
-// within frequentCommitInterval, because that client probably commits synchronously. Transactional commits are always synchronous, so they
-// skip the linger too.
+// within frequentCommitInterval, because such a client probably commits synchronously. Transactional commits are always synchronous, so
+// they skip the linger too.
 const commitLinger, frequentCommitInterval = 100 * time.Millisecond, time.Second
 
 const (
@@ -162,7 +165,8 @@ const (
 	maxQueuedBytes = 64 << 20
 )
 
-// commit validates the offsets of a commit, splits them into parts, and queues the parts.
+// commit validates the offsets of a commit, splits the valid offsets into parts that each fit in a request to the control plane, and queues
+// the parts. w.each gets the error code of each invalid offset.
 func (g *group) commit(w *commit) {
 	t := g.term
 	if !t.commits.admits(g.id) {
@@ -171,6 +175,7 @@ func (g *group) commit(w *commit) {
 	}
 	var p *commitPart
 	var parts []*commitPart
+	// From this feature level on, the control plane accepts negative offsets.
 	negative := t.featureLevel() >= ops.KafkaLevel
 	for i, o := range w.Offsets {
 		if w.each[i] = checkOffset(&o, negative); w.each[i] != 0 {
@@ -187,6 +192,7 @@ func (g *group) commit(w *commit) {
 	for _, p := range parts {
 		t.enqueue(p)
 	}
+	// w.left counts the parts, so no offset was valid.
 	if w.left == 0 {
 		w.finish(0)
 		return
@@ -211,8 +217,8 @@ func (g *group) lastCommit(member string) *time.Time {
 	return &g.committed
 }
 
-// checkOffset normalizes an offset for the control plane, or returns the error code that rejects it. The offset will share a request with
-// the commits of other groups, and must not make that request fail. negative allows negative offsets.
+// checkOffset normalizes an offset for the control plane, or returns an error code if the offset is invalid. The offset will share a
+// request with the commits of other groups, and must not make the shared request fail. negative allows negative offsets.
 func checkOffset(o *ops.CommittedOffset, negative bool) int16 {
 	o.Metadata = validText(o.Metadata)
 	o.LeaderEpoch = max(o.LeaderEpoch, -1)
@@ -248,7 +254,7 @@ func (g *group) newPart(w *commit) *commitPart {
 	return p
 }
 
-// enqueue queues a part of a commit, and starts the goroutine that sends commits unless it is running.
+// enqueue queues a part of a commit, and starts commitAll, which sends the commits, unless commitAll is running.
 func (t *term) enqueue(p *commitPart) {
 	t.commits.push(p)
 	if !t.commits.running {
@@ -257,7 +263,8 @@ func (t *term) enqueue(p *commitPart) {
 	}
 }
 
-// afterCommits calls do, under the lock, once all commits that the group has queued so far have an outcome.
+// afterCommits calls do, under the lock, once all commits that the group has queued so far have an outcome. If commits are pending, do is
+// queued behind them as a barrier, and the queue is sent without the usual pause for batching (the linger).
 func (g *group) afterCommits(do func()) {
 	if t := g.term; t.commits.running {
 		t.enqueue(&commitPart{group: g, after: do})
@@ -267,13 +274,14 @@ func (g *group) afterCommits(do func()) {
 	}
 }
 
-// failAll fails all commits. A commit in flight may still be applied, so it gets COORDINATOR_NOT_AVAILABLE: NOT_COORDINATOR would imply
+// failAll fails all commits. A commit in flight may still be applied, and so gets COORDINATOR_NOT_AVAILABLE: NOT_COORDINATOR would imply
 // that the commit had no effect.
 func (c *commits) failAll() {
 	for _, p := range c.inFlight {
 		p.commit.finish(kerr.CoordinatorNotAvailable.Code)
 	}
 	for _, p := range c.drain() {
+		// A part without a commit is a barrier: a callback of afterCommits.
 		if p.commit != nil {
 			p.commit.finish(kerr.NotCoordinator.Code)
 		}
@@ -284,7 +292,8 @@ func (c *commits) failAll() {
 // skipLinger makes commitAll send the queued commits immediately.
 func (c *commits) skipLinger() { wake.One(c.sendNow) }
 
-// lingerForCommits waits until the next request may be sent.
+// lingerForCommits waits until commitLinger has passed since the last request, so that more offset commits share the next request.
+// skipLinger ends the wait early.
 func (t *term) lingerForCommits() {
 	t.mu.Lock()
 	left := t.commits.sent.Add(t.commitLinger).Sub(t.now())
@@ -314,8 +323,9 @@ func (t *term) commitAll() {
 	}
 }
 
-// nextCommits dequeues the parts for the next request, and runs the barriers (callbacks of afterCommits) that it reaches. A barrier ends
-// the request if the request already has a part of the same group. An empty result means that the queue is empty and commitAll must stop.
+// nextCommits dequeues the parts for the next request, up to the request's size limits. A part with p.after is a barrier, a callback that
+// must run after the group's earlier commits have completed. A barrier therefore ends the request if the request already has a part of the
+// same group, and otherwise runs now. An empty result means that the queue is empty and commitAll must stop.
 func (t *term) nextCommits() []*commitPart {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -353,6 +363,7 @@ func (t *term) nextCommits() []*commitPart {
 	}
 	c.running = len(c.inFlight) > 0
 	if !c.running {
+		// Notify Resign, which waits for the last commit.
 		for _, idle := range c.idle {
 			close(idle)
 		}
@@ -361,8 +372,8 @@ func (t *term) nextCommits() []*commitPart {
 	return c.inFlight
 }
 
-// send sends a batch of commits to the control plane. It retries only if the error guarantees that nothing was applied, because a late
-// duplicate could overwrite later commits.
+// send sends a batch of commits to the control plane. A failure is retried only if the error guarantees that nothing was applied, because a
+// late duplicate could overwrite later commits.
 func (t *term) send(batch []*commitPart) (*ops.CommitOffsetsResponse, int16) {
 	request := &ops.CommitOffsetsRequest{Commits: make([]ops.OffsetCommit, len(batch))}
 	for i, p := range batch {
@@ -395,7 +406,8 @@ func (t *term) completeCommits(batch []*commitPart, reply *ops.CommitOffsetsResp
 	}
 }
 
-// complete passes the control plane's result for one part on to its commit. It drops the group if this broker is no longer the coordinator.
+// complete passes the control plane's result for one part of an offset commit on to the whole commit, which finishes with its last part.
+// The group is dropped if this broker is no longer the coordinator.
 func (p *commitPart) complete(a *ops.CommittedOffsets) {
 	if a.Error != ops.None && a.Error != ops.NotCoordinator { // the transaction checks rejected the commit
 		p.commit.finish(errcode.Of(a.Error))
@@ -408,12 +420,14 @@ func (p *commitPart) complete(a *ops.CommittedOffsets) {
 		}
 		return
 	}
+	// The group now has committed offsets, and so exists.
 	p.group.persisted = true
 	if p.commit.isDone() {
 		return // the caller may be reading the error codes already
 	}
 	for i, e := range a.Errors {
 		if e != ops.None {
+			// p.indexes maps the part's offsets to their positions in the commit.
 			p.commit.each[p.indexes[i]] = kerr.UnknownTopicOrPartition.Code
 		}
 	}

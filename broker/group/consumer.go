@@ -18,13 +18,13 @@ const (
 )
 
 // consumerGroup is the state of a consumer-type group: a consumer group (KIP-848), a share group or a streams group. While a group has this
-// state, its classic members, generation and leader are unused, and its phase only indicates whether it has members.
+// state, the classic members, generation and leader are unused, and the phase only indicates whether there are members.
 type consumerGroup struct {
 	group *group
 	share bool // set for a share group; see share.go
 	// streams is set only for a streams group; see streams.go.
 	streams *streamsGroup
-	// epoch is the group epoch. It increases with each change of the members, their subscriptions or the subscribed topics.
+	// epoch is the group epoch. The epoch increases with each change of the members, their subscriptions or the subscribed topics.
 	epoch   int32
 	members map[string]*consumerMember
 	static  map[string]*consumerMember // by instance id
@@ -46,7 +46,7 @@ type consumerMember struct {
 	memberRow
 	number         uint64 // in order of joining
 	deadline       time.Time
-	unheard        bool      // the member was loaded, and this coordinator has not heard from it yet
+	unheard        bool      // the member was loaded, and this coordinator has had no request yet
 	silentSince    time.Time // when the silence of an unheard member began; see silence.go
 	revokeDeadline time.Time // zero unless the member was told to revoke partitions
 	// committed is the time of the member's last offset commit.
@@ -54,11 +54,11 @@ type consumerMember struct {
 
 	target         partition.Set
 	hasTarget      bool // target was computed for the member's current subscription
-	converged      bool // the member holds all of target that it can get, and nothing else
+	converged      bool // the member holds all of target, and nothing else
 	assignmentSent bool // this coordinator has sent the member its current assignment
 
-	unstored    *change           // the member's last change, until that change is stored
-	waitingJoin *heartbeatRequest // the member's last request, if that is a join that waits for its first target
+	unstored    *change           // the member's last change, until the change is stored
+	waitingJoin *heartbeatRequest // the member's last request, if that is a join that waits for the first target
 
 	// The remaining fields are only for a member of a streams group.
 	offsets        taskOffsets
@@ -84,12 +84,13 @@ func (g *group) useConsumerType(epoch int32) *consumerGroup {
 	g.joinDeadline = time.Time{}
 	g.syncDeadline = time.Time{}
 	g.silenceDue = time.Time{}
+	// From now on, changes of topics, permissions and configs reach the group.
 	g.term.follow(c)
 	return c
 }
 
-// add adds a member with the partitions that its row holds. compiled is the member's regular expression, and may be nil if the group
-// already has that expression.
+// add adds a member, makes the member the owner of the partitions in the row, and starts the session. The partitions of a share group have
+// no owners. compiled is the member's regular expression, and may be nil if the group already has the same expression.
 func (c *consumerGroup) add(row memberRow, compiled *pattern) *consumerMember {
 	c.group.term.members++
 	m := &consumerMember{memberRow: row, number: c.group.term.members}
@@ -99,17 +100,19 @@ func (c *consumerGroup) add(row memberRow, compiled *pattern) *consumerMember {
 	}
 	c.startSession(m)
 	if len(m.Revoking) > 0 {
+		// Start the timeout within which the member must confirm the revocation.
 		c.awaitRelease(m)
 	}
 	return m
 }
 
-// setProfile replaces a member's identity and subscription. The member keeps its partitions.
+// setProfile replaces a member's identity and subscription. The member keeps its partitions. compiled is the new profile's regular
+// expression, if any.
 func (c *consumerGroup) setProfile(m *consumerMember, to profile, compiled *pattern) {
 	// Keep the group's compiled expression, which unindexMember deletes if m is its only user.
 	compiled = cmp.Or(c.patterns[to.Regex], compiled)
 	c.unindexMember(m)
-	if c.streams != nil && to.Streams.Process != m.Streams.Process { // the member's tasks move to the new process
+	if c.streams != nil && to.Streams.Process != m.Streams.Process { // the tasks are counted per process, so recount them
 		c.free(m, m.held())
 		defer c.hold(m, m.held())
 	}
@@ -117,8 +120,10 @@ func (c *consumerGroup) setProfile(m *consumerMember, to profile, compiled *patt
 	c.indexMember(m, compiled)
 }
 
-// indexMember adds a member's profile to the group's indexes and totals.
+// indexMember registers a member under its id and instance id, and adds the subscription to the group's totals. compiled is the member's
+// regular expression, which members with the same expression share.
 func (c *consumerGroup) indexMember(m *consumerMember, compiled *pattern) {
+	// In a consumer-type group, the phase only indicates whether there are members.
 	c.group.phase = stable
 	c.members[m.ID] = m
 	if m.Instance != "" {
@@ -131,7 +136,8 @@ func (c *consumerGroup) indexMember(m *consumerMember, compiled *pattern) {
 	c.count(m, 1)
 }
 
-// unindexMember is the inverse of indexMember.
+// unindexMember removes a member from the indexes by id and instance id, and subtracts the subscription from the group's totals. A regular
+// expression is released with its last user. The member's partitions are unaffected.
 func (c *consumerGroup) unindexMember(m *consumerMember) {
 	c.count(m, -1)
 	if p := c.patterns[m.Regex]; p != nil && p.members == 0 {
@@ -145,7 +151,8 @@ func (c *consumerGroup) unindexMember(m *consumerMember) {
 	}
 }
 
-// count adds a member to the group's totals (by = 1), or subtracts the member (by = -1).
+// count adds a member to the group's totals (by = 1), or subtracts the member (by = -1). The totals are the memory usage, the subscribers
+// of each topic and regular expression, and the classic members with their supported protocols.
 func (c *consumerGroup) count(m *consumerMember, by int) {
 	c.group.charge(by * m.profile.size())
 	tally(c.topics, m.Topics, by)
@@ -167,11 +174,12 @@ func tally(counts map[string]int, names []string, by int) {
 	}
 }
 
-// remove removes a member, frees its partitions, and starts a new epoch. The argument then is called once the removal is stored.
+// remove removes a member, frees its partitions, and starts a new epoch. The callback named then is called once the removal is stored.
 func (c *consumerGroup) remove(m *consumerMember, then func(code int16)) {
 	c.unindexMember(m)
 	c.free(m, m.held())
 	if c.streams != nil {
+		// Release the memory of the member's changelog offsets, and invalidate the table of endpoints for interactive queries.
 		c.group.charge(-m.offsets.bytes)
 		c.streams.endpointChanged(m, nil)
 	}
@@ -179,7 +187,8 @@ func (c *consumerGroup) remove(m *consumerMember, then func(code int16)) {
 	c.group.record(&change{removed: m.ID}, then)
 }
 
-// hold makes a member the owner of partitions. A standby task has no owner, since several members may hold it.
+// hold makes a member the owner of partitions. In a streams group the partitions are tasks, which are also counted per process. A standby
+// task may have several holders, and so has no owner.
 func (c *consumerGroup) hold(m *consumerMember, partitions partition.Set) {
 	for _, p := range partitions {
 		if c.streams != nil {
@@ -191,7 +200,7 @@ func (c *consumerGroup) hold(m *consumerMember, partitions partition.Set) {
 	}
 }
 
-// free is the inverse of hold.
+// free ends a member's ownership of partitions. In a streams group the partitions are tasks, which are also counted per process.
 func (c *consumerGroup) free(m *consumerMember, partitions partition.Set) {
 	for _, p := range partitions {
 		if c.streams != nil {
@@ -218,8 +227,9 @@ func (c *consumerGroup) bumpEpoch() {
 // renewSession restarts a member's session timeout, and clears the member's silence.
 func (c *consumerGroup) renewSession(m *consumerMember) {
 	m.unheard = false
+	// The member has now been heard from since the latest restore.
 	m.LeaderEpoch = c.group.term.clusterEpoch()
-	if m.Silent > 0 { // otherwise the next coordinator would shorten the member's session
+	if m.Silent > 0 { // a stored silence would make the next coordinator shorten the session
 		m.Silent = 0
 		c.save(m, "")
 	}
@@ -239,7 +249,9 @@ func (c *consumerGroup) startSession(m *consumerMember) {
 	c.group.scheduleCheck(m.deadline)
 }
 
-// nextDeadline returns the earliest deadline in the group. The argument latest is an upper bound for the result.
+// nextDeadline returns the earliest deadline in the group. The candidates are the members' session and revocation timeouts, the next write
+// of the members' silence, the end of a streams group's initial rebalance delay, and the next target computation. latest is an upper bound
+// for the result.
 func (c *consumerGroup) nextDeadline(latest time.Time) time.Time {
 	for _, m := range c.members {
 		latest = earliest(latest, m.deadline)
@@ -259,8 +271,8 @@ func (c *consumerGroup) nextDeadline(latest time.Time) time.Time {
 	return latest
 }
 
-// expire handles the deadlines that have passed. It removes members whose session or revocation has timed out, stores the members' silence,
-// and starts a target computation that is due.
+// expire handles the deadlines that have passed. Members whose session or revocation has timed out are removed. When due, the members'
+// silence is stored, a streams group's initial rebalance delay ends, and a target computation starts.
 func (c *consumerGroup) expire(now time.Time) {
 	for _, m := range c.members {
 		switch {
@@ -290,6 +302,7 @@ func (c *consumerGroup) state() phase {
 	switch {
 	case len(c.members) == 0:
 		return empty
+	// The last target was computed for an earlier group epoch.
 	case c.targeting.epoch < c.epoch:
 		return assigning
 	}
@@ -303,7 +316,8 @@ func (c *consumerGroup) state() phase {
 	return stable
 }
 
-// reportedState returns the state that is reported to clients. In Kafka, a share group has no state between Empty and Stable.
+// reportedState returns the state that is reported to clients. In Kafka, a share group has no state between Empty and Stable. A streams
+// group is NotReady while a problem with its topics blocks the tasks.
 func (c *consumerGroup) reportedState() phase {
 	switch s := c.streams; {
 	case c.share:
@@ -314,7 +328,7 @@ func (c *consumerGroup) reportedState() phase {
 	return c.state()
 }
 
-// kind returns the group's type, which is also its protocol type.
+// kind returns the group's type, which is also the protocol type.
 func (c *consumerGroup) kind() string {
 	switch {
 	case c.share:

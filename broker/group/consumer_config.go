@@ -14,7 +14,7 @@ import (
 
 // Timing holds the timeouts and intervals that a consumer-protocol group can override in its group config.
 type Timing struct {
-	// SessionTimeout is how long a member may go without a heartbeat before it is removed.
+	// SessionTimeout is how long a member may go without a heartbeat before being removed.
 	SessionTimeout time.Duration
 	// HeartbeatInterval is the heartbeat interval of a member that has its whole assignment.
 	HeartbeatInterval time.Duration

@@ -25,6 +25,7 @@ func (c *Coordinator) describeOfType(ctx context.Context, ids []string, kind str
 		d.ErrorCode = s.code
 		d.ErrorMessage = s.message
 		if s.code == 0 {
+			// s.consumer fills in the response from a copy of the group, outside the lock.
 			s.consumer(&d)
 		}
 		groups[i] = d
@@ -63,7 +64,7 @@ func (c *consumerGroup) copyMembers() []consumerMember {
 	return members
 }
 
-// describe copies the group, and returns a function that fills in the response. That function can run outside the lock.
+// describe copies the group, and returns a function that fills in the response. The function can run outside the lock.
 func (c *consumerGroup) describe() func(*kmsg.ConsumerGroupDescribeResponseGroup) {
 	state := c.reportedState()
 	epoch := c.epoch
@@ -137,7 +138,7 @@ func (c *Coordinator) CheckFetches(ctx context.Context, groups []*kmsg.OffsetFet
 
 // checkFetch validates the member id and member epoch of an OffsetFetch, and returns 0 or the error code. A request without them passes.
 func (g *group) checkFetch(r *kmsg.OffsetFetchRequestGroup) int16 {
-	// A share group has no committed offsets. As in Kafka, that is not an error, because tools fetch the offsets of every listed group.
+	// A share group has no committed offsets. As in Kafka, a fetch is not an error, because tools fetch the offsets of every listed group.
 	if g.consumer == nil || g.isShare() || (text(r.MemberID) == "" && r.MemberEpoch < 0) {
 		return 0
 	}

@@ -41,11 +41,12 @@ func (c *Coordinator) ConsumerHeartbeat(
 	if rejection != nil {
 		return rejection
 	}
-	// Converting a classic group needs the ids of the topics that its members hold. The group then returns their names in result.needs
+	// Converting a classic group needs the ids of the topics that the members hold. The group then returns their names in result.needs
 	// instead of a response, and the heartbeat is repeated after the lookup.
 	for range 3 {
 		result := c.callHeartbeat(ctx, b)
 		if result.computed != nil {
+			// The member has just joined, and waits for its first target.
 			return c.firstAssignment(ctx, b, result, c.callHeartbeat).response
 		}
 		if result.response != nil {
@@ -59,7 +60,7 @@ func (c *Coordinator) ConsumerHeartbeat(
 	return heartbeatError(kerr.CoordinatorLoadInProgress.Code, "")
 }
 
-// callHeartbeat passes a consumer or streams heartbeat to its group, and waits for the result.
+// callHeartbeat passes a consumer or streams heartbeat to its group, and waits for the result. A join creates the group if necessary.
 func (c *Coordinator) callHeartbeat(ctx context.Context, b *heartbeatRequest) heartbeatResult {
 	return callGroup(ctx, c, b.Group, intent(b.MemberEpoch == joinEpoch), heartbeatFailure, func(g *group, reply chan heartbeatResult) {
 		if b.streams != nil {
@@ -72,7 +73,8 @@ func (c *Coordinator) callHeartbeat(ctx context.Context, b *heartbeatRequest) he
 
 // firstAssignment waits for the target of a member that has just joined, and then sends the next heartbeat on the member's behalf.
 // Otherwise the only member of a new group would first get an empty assignment, which clients report to the application. joined is the
-// result of the join, which is returned if the next heartbeat yields no response.
+// result of the join, which is returned if the next heartbeat yields no response. joined.computed is closed when the target computation
+// ends.
 func (c *Coordinator) firstAssignment(
 	ctx context.Context, b *heartbeatRequest, joined heartbeatResult, send func(context.Context, *heartbeatRequest) heartbeatResult,
 ) heartbeatResult {
@@ -86,6 +88,7 @@ func (c *Coordinator) firstAssignment(
 	}
 	next := *b
 	next.MemberEpoch = joined.response.MemberEpoch
+	// The group ignores this heartbeat if the member has sent another request since the join.
 	next.continues = b
 	if result := send(ctx, &next); result.response != nil {
 		return result
@@ -105,7 +108,8 @@ func heartbeatError(code int16, format string, args ...any) *consumerResponse {
 	return response
 }
 
-// consumerHeartbeat handles a ConsumerGroupHeartbeat. It first converts a classic group to the consumer type.
+// consumerHeartbeat handles a ConsumerGroupHeartbeat. A classic group is first converted to the consumer type. If the conversion does not
+// happen, the result holds an error, or the topics to look up first.
 func (g *group) consumerHeartbeat(b *heartbeatRequest, reply chan<- heartbeatResult) {
 	if g.isShare() || g.isStreams() {
 		const message = "the group is a %s group; use another group.id"
@@ -122,13 +126,14 @@ func (g *group) consumerHeartbeat(b *heartbeatRequest, reply chan<- heartbeatRes
 	g.consumer.memberHeartbeat(b, reply)
 }
 
-// memberHeartbeat validates a heartbeat against the group's state, and then handles it as a leave, a join or a regular heartbeat. Consumer
-// groups, share groups and streams groups all use it.
+// memberHeartbeat validates a heartbeat against the group's state, and then handles the request as a leave, a join or a regular heartbeat,
+// for a consumer group, share group or streams group.
 func (c *consumerGroup) memberHeartbeat(b *heartbeatRequest, reply chan<- heartbeatResult) {
 	m, rejection := c.find(b)
 	if rejection == nil && c.streams != nil {
 		rejection = c.streams.check(m, b)
 	}
+	// Too many changes wait to be stored, so the client must retry later.
 	if rejection == nil && c.group.writes.bytes > maxQueuedBytes {
 		rejection = heartbeatError(kerr.CoordinatorLoadInProgress.Code, "")
 	}
@@ -136,7 +141,8 @@ func (c *consumerGroup) memberHeartbeat(b *heartbeatRequest, reply chan<- heartb
 	case rejection != nil:
 		reply <- heartbeatResult{response: rejection}
 	case b.continues != nil && b.continues != m.waitingJoin:
-		// The member has abandoned that join and sent another request, so the member may own partitions that the join does not list.
+		// The coordinator sent this heartbeat on the member's behalf, to follow up a join (b.continues). The member has since abandoned the
+		// join and sent another request, so the member may own partitions that the join does not list.
 		reply <- heartbeatResult{}
 	case b.MemberEpoch < 0:
 		if c.streams != nil { // a failing member requests the application's shutdown as it leaves
@@ -159,8 +165,8 @@ func respondWhenStored(result heartbeatResult, reply chan<- heartbeatResult) fun
 	}
 }
 
-// find returns the member that sent a request, or the static member that the sender replaces. It returns nil for a new member, and an error
-// response if the sender is unknown or fenced.
+// find returns the member that sent a request, or the static member that the sender replaces. The member is nil for a new member. A sender
+// that is unknown or fenced gets an error response instead.
 func (c *consumerGroup) find(b *heartbeatRequest) (*consumerMember, *consumerResponse) {
 	static := c.static[text(b.InstanceID)]
 	m := c.members[b.MemberID]
@@ -169,6 +175,7 @@ func (c *consumerGroup) find(b *heartbeatRequest) (*consumerMember, *consumerRes
 		return m, nil
 	case joins && m == nil && (static.Away || static.Classic != nil): // a classic static member sends no LeaveGroup when it stops
 		return static, nil
+	// The holder of the instance id was stored before a restore and has not been heard from since, so the holder may be outdated.
 	case joins && m == nil && c.predatesRestore(static):
 		return static, nil
 	case joins:
@@ -188,7 +195,8 @@ func (c *consumerGroup) find(b *heartbeatRequest) (*consumerMember, *consumerRes
 // accepts reports whether a heartbeat has a valid member epoch. The previous epoch is valid if the heartbeat lists only partitions that the
 // member still holds, which means that the last response was lost.
 func (m *consumerMember) accepts(b *heartbeatRequest) bool {
-	// Usually only the current epoch is valid. No epoch is valid for a static member that has left.
+	// Usually only the current epoch is valid. No epoch is valid for a static member that has left. b.Topics is nil if the heartbeat does
+	// not list the owned partitions (b.listed).
 	if m.Away || b.MemberEpoch != m.PreviousEpoch || b.Topics == nil {
 		return !m.Away && b.MemberEpoch == m.Epoch
 	}
@@ -204,7 +212,7 @@ func (r *memberRow) reportedEpoch() int32 {
 }
 
 // leave removes a member. With staticLeaveEpoch, the member instead stays in the group and keeps its assignment for its successor. The
-// argument then is called once the change is stored.
+// callback named then is called once the change is stored.
 func (c *consumerGroup) leave(m *consumerMember, epoch int32, then func(code int16)) {
 	c.group.log().Info("kafka: a member left its "+c.kind()+" group", "member", m.ID, "keeps_partitions", epoch == staticLeaveEpoch)
 	if epoch == leaveEpoch {
@@ -212,15 +220,17 @@ func (c *consumerGroup) leave(m *consumerMember, epoch int32, then func(code int
 		return
 	}
 	m.Away = true
+	// Free the partitions that the member was revoking. The successor has one session timeout in which to join.
 	c.release(m)
 	c.renewSession(m)
 	c.save(m, "")
 	m.whenStored(then)
 }
 
-// handleHeartbeat applies a join or a regular heartbeat: it updates the member's profile, renews the session, reconciles the assignment,
-// and responds once the member's row is stored. m is nil for a new member.
+// handleHeartbeat applies a join or a regular heartbeat. handleHeartbeat updates the member's profile, renews the session, reconciles the
+// assignment, and responds once the member's row is stored. m is nil for a new member.
 func (c *consumerGroup) handleHeartbeat(m *consumerMember, b *heartbeatRequest, reply chan<- heartbeatResult) {
+	// present is the member's row before this request.
 	var present memberRow
 	if m != nil {
 		present = m.memberRow
@@ -245,6 +255,7 @@ func (c *consumerGroup) handleHeartbeat(m *consumerMember, b *heartbeatRequest, 
 	c.renewSession(m)
 	if c.reconcile(m, b.ownership()) || changed {
 		if m.Epoch != present.Epoch && b.MemberEpoch != joinEpoch {
+			// The member sends this epoch again if the response is lost.
 			m.PreviousEpoch = b.MemberEpoch
 		}
 		c.save(m, present.ID)
@@ -265,6 +276,7 @@ func (c *consumerGroup) handleHeartbeat(m *consumerMember, b *heartbeatRequest, 
 	}
 	awaitsFirstTarget := b.MemberEpoch == joinEpoch && !m.hasTarget
 	if awaitsFirstTarget {
+		// The caller waits for the target computation, and then sends another heartbeat on the member's behalf.
 		result.computed = c.nextTarget()
 	}
 	m.waitingJoin = nil
@@ -275,7 +287,8 @@ func (c *consumerGroup) handleHeartbeat(m *consumerMember, b *heartbeatRequest, 
 }
 
 // admit checks a member's new profile against the limits on size, member count and memory, and returns the error response, or nil. present
-// is the member's current row, or the zero value for a new member.
+// is the member's current row, or the zero value for a new member. members is the current member count, and compiled is the profile's
+// regular expression, if any.
 func (g *group) admit(wanted *profile, present *memberRow, members int, compiled *pattern) *consumerResponse {
 	size := wanted.size()
 	limit := g.term.maxProfileBytes()
@@ -305,6 +318,7 @@ func (g *group) admit(wanted *profile, present *memberRow, members int, compiled
 	case more > 0 && g.bytes+more > maxGroupBytes:
 		return heartbeatError(kerr.GroupMaxSizeReached.Code,
 			"the subscriptions of the group's members would exceed %d bytes", maxGroupBytes)
+	// Small members are admitted even beyond the memory limit of all groups together.
 	case more > smallMemberBytes && g.term.bytes+more > maxTermBytes:
 		return g.noMemory(wanted.Client)
 	}
@@ -318,8 +332,9 @@ func (g *group) noMemory(client Client) *consumerResponse {
 	return heartbeatError(kerr.CoordinatorLoadInProgress.Code, "")
 }
 
-// update sets a member's profile, or adds a new member if m is nil. A new member gets the group's new epoch immediately, so that no epoch
-// is issued twice under one member id.
+// update sets a member's profile, or adds a new member if m is nil. A changed subscription starts a new group epoch. A changed viewer only
+// recomputes the target, because other topics may now match. A new member gets the group's new epoch immediately, so that no epoch is
+// issued twice under the same member id.
 func (c *consumerGroup) update(m *consumerMember, wanted profile, compiled *pattern) *consumerMember {
 	if m == nil {
 		m = c.add(memberRow{profile: wanted, Epoch: c.epoch + 1}, compiled)
@@ -345,7 +360,7 @@ func (c *consumerGroup) update(m *consumerMember, wanted profile, compiled *patt
 	return m
 }
 
-// response builds a member's heartbeat response, which includes the assignment unless that has already been sent.
+// response builds a member's heartbeat response, which includes the assignment unless the assignment has already been sent.
 func (c *consumerGroup) response(m *consumerMember) *consumerResponse {
 	interval := c.group.timing.HeartbeatInterval
 	// A member that waits for partitions or for a new target sends heartbeats more often.

@@ -9,7 +9,8 @@ type loadedMember struct {
 	corrupt bool // the row could not be decoded, so only the id is known
 }
 
-// readMembers reads and decodes a group's member rows. If a late write changes the rows meanwhile, the group's next write fails.
+// readMembers reads and decodes a group's member rows. A row that cannot be decoded is returned as corrupt. If a delayed write of an
+// earlier coordinator changes the rows meanwhile, the group's next write fails.
 func (t *term) readMembers(g *group) (members []loadedMember, err error) {
 	if t.consumerPlane == nil {
 		return nil, nil
@@ -43,11 +44,11 @@ func (t *term) readMembers(g *group) (members []loadedMember, err error) {
 }
 
 // resume restores the stored members with their epochs and partitions, and removes the members whose rows are corrupt. No member gets a
-// response before a write has succeeded, because this broker may have coordinated the group before, and a write from that time could still
-// arrive.
+// response before a write has succeeded, because this broker may have coordinated the group before, and a write from the earlier term could
+// still arrive.
 func (c *consumerGroup) resume(members []loadedMember) {
 	g := c.group
-	// fence is an empty change. Responses to all members wait until it is stored.
+	// fence is an empty change. Responses to all members wait until fence is stored.
 	fence := &change{}
 	g.persisted = true
 	if len(members) == 0 {
@@ -65,6 +66,7 @@ func (c *consumerGroup) resume(members []loadedMember) {
 			g.record(&change{removed: m.ID}, nil)
 		}
 	}
+	// Start to measure the members' silence. Targets are not stored, so the target is computed again.
 	c.awaitMembers()
 	g.record(fence, nil)
 	c.retarget()

@@ -29,8 +29,8 @@ type heartbeatRequest struct {
 	continues *heartbeatRequest
 }
 
-// newHeartbeatRequest validates a ConsumerGroupHeartbeat, and does the work that needs no lock: it compiles the regular expression, sorts
-// the topics and the owned partitions, and generates a missing member id. An invalid request gets an error response instead.
+// newHeartbeatRequest validates a ConsumerGroupHeartbeat, and does the work that needs no lock: compiling the regular expression, sorting
+// the topics and the owned partitions, and generating a missing member id. An invalid request gets an error response instead.
 func newHeartbeatRequest(
 	ctx context.Context, client Client, who Viewer, r *kmsg.ConsumerGroupHeartbeatRequest,
 ) (*heartbeatRequest, *consumerResponse) {
@@ -53,6 +53,7 @@ func newHeartbeatRequest(
 		b.MemberID = rand.Text()
 	}
 	if r.MemberEpoch == joinEpoch {
+		// A join may convert a classic group. known then caches the topics that are looked up for the conversion.
 		b.known = map[string]catalog.Entry{}
 	}
 	if len(r.SubscribedTopicNames) > 0 {
@@ -69,7 +70,7 @@ func newHeartbeatRequest(
 	return b, nil
 }
 
-// checkHeartbeat validates the fields that do not depend on the group. It returns a description of the problem, or "".
+// checkHeartbeat validates the fields that do not depend on the group. The result describes the problem, or is "".
 func checkHeartbeat(r *kmsg.ConsumerGroupHeartbeatRequest) (problem string) {
 	blank := func(s *string) bool { return s != nil && strings.TrimSpace(*s) == "" }
 	joins := r.MemberEpoch == joinEpoch
@@ -99,9 +100,9 @@ func checkHeartbeat(r *kmsg.ConsumerGroupHeartbeatRequest) (problem string) {
 	return ""
 }
 
-// full reports whether the request has all fields, as it does after a lost response.
+// full reports whether the request has all fields, as after a lost response.
 func (b *heartbeatRequest) full() bool {
-	if b.streams != nil { // Kafka Streams repeats only its tasks, and sends the other fields when it joins
+	if b.streams != nil { // Kafka Streams repeats only the tasks, and sends the other fields in a join
 		return b.Topics != nil
 	}
 	return b.RebalanceTimeoutMillis >= 0 && b.Topics != nil && (b.SubscribedTopicNames != nil || b.SubscribedTopicRegex != nil)
@@ -131,6 +132,7 @@ func (b *heartbeatRequest) profile(p profile) profile {
 		p.Streams = b.streams.profile(p.Streams)
 	}
 	p.Client = b.client
+	// The viewer is stored only for a regex subscription, or in a share group (keepsViewer).
 	p.Viewer = Viewer{}
 	if p.Regex != "" || b.keepsViewer {
 		p.Viewer = b.viewer
@@ -138,7 +140,8 @@ func (b *heartbeatRequest) profile(p profile) profile {
 	return p
 }
 
-// ownership returns the partitions that the request lists as owned. The report is empty if the request omits that list.
+// ownership returns the partitions that the request lists as owned. The report is empty if the request omits the list, and complete if the
+// request has all fields, as in a join or after a lost response.
 func (b *heartbeatRequest) ownership() ownershipReport {
 	if b.Topics == nil {
 		return ownershipReport{}

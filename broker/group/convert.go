@@ -14,8 +14,8 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// A group changes its type only while none of its writes is in progress. A single write then changes the stored type. Member rows are
-// staged before that write, or removed after it, so a crash leaves the group entirely of one type.
+// A group changes type only while no write of the group is in progress. A single write then changes the stored type. Member rows are staged
+// beforehand, or removed afterwards, so a crash leaves the group entirely of one type.
 
 // toConsumerType converts a classic group when a member joins with the consumer protocol. If the conversion is not possible, the group is
 // unchanged, and the result holds the error response or the topics that must be looked up first.
@@ -57,8 +57,9 @@ func (g *group) toConsumerType(b *heartbeatRequest) heartbeatResult {
 func (g *group) checkConversion(b *heartbeatRequest) *consumerResponse {
 	switch {
 	case b.MemberEpoch > joinEpoch, b.MemberEpoch < joinEpoch && g.writes.sequence != 0:
-		// Either the member was the last to use its protocol, or its group was created after the state that was restored. UNKNOWN_MEMBER_ID
-		// makes the member rejoin, whereas Kafka's GROUP_ID_NOT_FOUND is fatal.
+		// The sender acts as a member, or is leaving a group that once had the consumer type (writes.sequence is not 0). Either the group
+		// became classic when this last member of the consumer protocol was removed, or a restore went back to before the group's creation.
+		// UNKNOWN_MEMBER_ID makes the member rejoin, whereas Kafka's GROUP_ID_NOT_FOUND is fatal.
 		return heartbeatError(kerr.UnknownMemberID.Code, "%s is not a member of the group", b.MemberID)
 	case b.MemberEpoch != joinEpoch:
 		return heartbeatError(kerr.GroupIDNotFound.Code, "there is no group of the consumer protocol with this id")
@@ -85,7 +86,8 @@ type conversion struct {
 	rows    []memberRow
 }
 
-// readMembers fills v.rows with a member row for each classic member that has completed a join. It fails if a member cannot be converted.
+// readMembers fills v.rows with a member row for each classic member that has completed a join. A member that cannot be converted causes an
+// error.
 func (v *conversion) readMembers() error {
 	var subscriptions []subscription
 	for _, m := range v.sorted() {
@@ -99,7 +101,8 @@ func (v *conversion) readMembers() error {
 		subscriptions = append(subscriptions, s)
 		v.rows = append(v.rows, row)
 	}
-	// A cooperative member may still be using partitions that the last rebalance revoked.
+	// A cooperative member may still be using partitions that the last rebalance revoked. Such partitions, which the member reports as
+	// owned but no member is assigned, go into Revoking.
 	for i, s := range subscriptions {
 		row := &v.rows[i]
 		for _, t := range s.OwnedPartitions {
@@ -114,8 +117,8 @@ func (v *conversion) readMembers() error {
 	return nil
 }
 
-// readMember decodes a classic member's subscription and assignment, and builds the member's row. It fails if either is malformed, if the
-// assignment has user data, or if another member has one of the partitions.
+// readMember decodes a classic member's subscription and assignment, and builds the member's row. The conversion fails if either is
+// malformed, if the assignment has user data, or if a partition is also assigned to another member.
 func (v *conversion) readMember(m *member) (s subscription, row memberRow, err error) {
 	var given kmsg.ConsumerMemberAssignment
 	s, ok := v.term.readSubscription(m.protocols)
@@ -142,8 +145,9 @@ var (
 	errUserData   = errors.New("its assignment has user data, which only its own assignor understands")
 )
 
-// take marks the given partitions as owned, and returns the ones that exist and had no owner yet. all is false if any of the partitions
-// already had an owner.
+// take marks the given partitions as owned, and returns the partitions that exist and had no owner yet. since is the epoch from which the
+// member holds them. all is false if any of the partitions already had an owner. A topic that has not been looked up yet is added to
+// v.unknown, and the conversion is then repeated.
 func (v *conversion) take(topic string, numbers []int32, since int32) (fresh []partition.Partition, all bool) {
 	e, known := v.known[topic]
 	if !known {
@@ -163,7 +167,8 @@ func (v *conversion) take(topic string, numbers []int32, since int32) (fresh []p
 	return fresh, all
 }
 
-// canBecomeClassic reports whether only classic members are left, and whether they would fit in the stored state of a classic group.
+// canBecomeClassic reports whether only classic members are left, and whether they would fit in the stored state of a classic group, at
+// least as an outline. c.classic counts the classic members.
 func (c *consumerGroup) canBecomeClassic() bool {
 	if c.classic == 0 || c.classic < len(c.members) || c.classic > c.group.term.config.MaxMembers {
 		return false
@@ -201,6 +206,7 @@ func (g *group) toClassicType() {
 	}
 	delete(g.term.consumers, g)
 	g.consumer = nil
+	// Generations continue from the group epoch. No later generation is reserved yet, so the group is stored before the next is issued.
 	g.generation = c.epoch
 	g.lastIssued = c.epoch
 	g.reserved = c.epoch

@@ -95,9 +95,9 @@ type Coordinator struct {
 	// commitLinger is how long offset commits are batched.
 	commitLinger time.Duration
 
-	// changing is held for a whole Serve or Leave, and guards sequence and writes. It is acquired before mu and before a term's lock.
+	// changing is held for a whole Serve or Leave, and guards sequence and writes. changing is acquired before mu and before a term's lock.
 	changing sync.Mutex
-	// mu guards term. No other lock of this package is taken while it is held.
+	// mu guards term. No other lock of this package is taken while mu is held.
 	mu   sync.Mutex
 	term *term // nil while this broker coordinates no groups
 	// sequence and writes are the sequence numbers of the last commit and the last write of earlier terms. They carry over,
@@ -105,7 +105,7 @@ type Coordinator struct {
 	sequence, writes int64
 }
 
-// term is the coordinator's state from one Serve until the next Leave, which discards the state. It is unrelated to a Raft term.
+// term is the coordinator's state from one Serve until the next Leave, which discards the state. A term is unrelated to a Raft term.
 type term struct {
 	*Coordinator
 	brokerID        int32
@@ -176,6 +176,7 @@ func (c *Coordinator) Serve(brokerID int32, brokerEpoch int64) {
 		written:         c.writes,
 	}
 	t.ctx, t.stop = context.WithCancel(context.Background())
+	// Commits and writes continue the sequence numbers of earlier terms, because a group may be served again under the same epoch.
 	t.commits.sequence = c.sequence
 	t.commits.sendNow = make(chan struct{}, 1)
 	t.running.Go(t.runTimers)
@@ -193,8 +194,8 @@ func (c *Coordinator) Leave() {
 	c.leave()
 }
 
-// Resign prepares for a planned Leave. It rejects further requests with NOT_COORDINATOR, and waits until the accepted commits have an
-// outcome, or until ctx ends.
+// Resign prepares for a planned Leave. Resign stores the silence of members that have missed heartbeats, rejects further requests with
+// NOT_COORDINATOR, and waits until the accepted commits have an outcome, or until ctx ends.
 func (c *Coordinator) Resign(ctx context.Context) {
 	t := c.current()
 	if t == nil {
@@ -205,6 +206,7 @@ func (c *Coordinator) Resign(ctx context.Context) {
 	t.mu.Lock()
 	t.ended = true
 	if t.commits.running {
+		// done is closed when no commit is left. The queued commits are sent without the usual pause for batching.
 		t.commits.idle = append(t.commits.idle, done)
 		t.commits.skipLinger()
 	} else {
@@ -229,6 +231,7 @@ func (c *Coordinator) leave() {
 	t.end()
 	t.stop() // after end, so that cancelled calls find no request to fail with another error
 	t.running.Wait()
+	// The next term continues these sequence numbers, because a group may be served again under the same epoch.
 	c.sequence = t.commits.sequence
 	c.writes = t.written
 }
@@ -269,8 +272,9 @@ func (c *Coordinator) withGroup(id string, to intent, do func(g *group, code int
 	}
 }
 
-// withGroup calls do with a group, under the lock. If the group is not loaded yet, withGroup starts to load it and parks the call. do gets
-// a nil group and an error code if the term has ended, too many requests are parked, or the group is dropped before it is loaded.
+// withGroup calls do with a group, under the lock. If the group is not loaded yet, withGroup starts the load and parks the call. to
+// specifies whether a missing group is created. do gets a nil group and an error code if the term has ended, too many requests are parked,
+// or the group is dropped before being loaded.
 func (t *term) withGroup(id string, to intent, do func(g *group, code int16)) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -300,7 +304,7 @@ const maxParked = 20_000
 
 func (t *term) now() time.Time { return t.config.Clock.Now() }
 
-// Coordinates returns 0 if this broker coordinates the group. Otherwise it returns an error code that makes the client look up the
+// Coordinates returns 0 if this broker coordinates the group. Any other result is an error code that makes the client look up the
 // coordinator.
 func (c *Coordinator) Coordinates(ctx context.Context, id string) int16 {
 	return callGroup(ctx, c, id, usesGroup, func(code int16) int16 { return code }, func(_ *group, reply chan int16) { reply <- 0 })
@@ -315,7 +319,8 @@ func (c *Coordinator) CoordinatesEach(ctx context.Context, ids []string) []int16
 	return codes
 }
 
-// callGroup calls do with a group, and waits for the single response that do sends, immediately or later.
+// callGroup calls do with a group, and waits for the single response that do sends, immediately or later. to specifies whether a missing
+// group is created. errorResponse builds the response if the group cannot be served, or if ctx ends first.
 func callGroup[R any](
 	ctx context.Context, c *Coordinator, id string, to intent, errorResponse func(code int16) R, do func(g *group, reply chan R),
 ) R {

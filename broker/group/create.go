@@ -10,8 +10,8 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// As in Kafka, a group is created by the first request that joins the group or commits to it. Until then the group has no row, and uses no
-// memory between requests.
+// As in Kafka, a group is created by the first request that joins the group or commits an offset. Until then the group has no row, and uses
+// no memory between requests.
 
 // Placement decides which broker coordinates a group that has no row, or whose coordinator is gone. Brokers may briefly disagree, in which
 // case the first claim wins.
@@ -20,8 +20,8 @@ type Placement interface {
 	Placed(ctx context.Context) func(group string) bool
 }
 
-// serveUnstored handles groups without a row. It returns the groups that a parked request wants to create. Any other group that is placed
-// on this broker is served as an empty group, and then dropped.
+// serveUnstored handles groups without a row. A group that is placed on another broker is dropped. Of the rest, the groups that a parked
+// request wants to create are returned. Any other group is served as an empty group, and then dropped.
 func (t *term) serveUnstored(groups []*group) (wanted []*group) {
 	placed := t.config.Placement.Placed(t.ctx)
 	t.mu.Lock()
@@ -63,7 +63,8 @@ func (t *term) claim(groups []*group, ifExists bool) error {
 	return err
 }
 
-// claimed handles the results of claims. It queues a group for loading again unless another broker coordinates the group.
+// claimed handles the results of claims. Each group is queued for loading again, unless another broker coordinates the group.
+// GroupIDNotFound means that the row is gone, so the group is then loaded as a group without a row.
 func (t *term) claimed(groups []*group, claims []ops.ClaimedGroup) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -28,6 +28,7 @@ func (c *Coordinator) Delete(ctx context.Context, r *kmsg.DeleteGroupsRequest) *
 		reply, err := c.plane.DeleteGroups(ctx, &ops.DeleteGroupsRequest{Groups: batch})
 		for i := 0; err == nil && i < len(batch); i++ {
 			results[first+i].code = groupErrors[reply.Errors[i]]
+			// Drop the group from memory, unless the group turned out to have members.
 			c.forget(batch[i].GroupID, *results[first+i])
 		}
 		return err
@@ -45,7 +46,8 @@ func (c *Coordinator) Delete(ctx context.Context, r *kmsg.DeleteGroupsRequest) *
 	return a
 }
 
-// whenStoredEmpty calls respond once the group is stored without members. A group with members gets NON_EMPTY_GROUP.
+// whenStoredEmpty calls respond once the group is stored without members. If a write is in progress or the last write failed, the stored
+// row may still count members, so the group is stored again first. A group with members gets NON_EMPTY_GROUP.
 func (g *group) whenStoredEmpty(respond func(adminResult)) {
 	switch {
 	case g.phase != empty:
@@ -92,8 +94,8 @@ type Offset struct {
 	ops.LogRef
 }
 
-// DeleteOffsets deletes committed offsets of a group, except for topics that its members subscribe to. It returns either one error code for
-// the whole request, or one code for each offset.
+// DeleteOffsets deletes committed offsets of a group, except for topics that the members subscribe to. The result is either one error code
+// for the whole request, or one code for each offset.
 func (c *Coordinator) DeleteOffsets(ctx context.Context, id string, offsets []Offset) (code int16, each []int16) {
 	each = make([]int16, len(offsets))
 	if id == "" {
@@ -109,6 +111,7 @@ func (c *Coordinator) DeleteOffsets(ctx context.Context, id string, offsets []Of
 			respond(adminResult{code: kerr.NonEmptyGroup.Code})
 			return
 		}
+		// Subscriptions by name are checked here, under the lock. Regular expressions are matched afterwards, in unmatched.
 		named := g.named()
 		for i, o := range offsets {
 			if named(o.Topic) {
@@ -138,6 +141,7 @@ func (c *Coordinator) DeleteOffsets(ctx context.Context, id string, offsets []Of
 		return c.adminWriteFailed("delete offsets of a consumer group", err), each
 	}
 	if s.code != 0 {
+		// The group is gone, or has another coordinator, so drop the group from memory.
 		c.forget(id, s)
 	}
 	return s.code, each

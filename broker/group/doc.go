@@ -1,22 +1,33 @@
-// Package group is the Kafka group coordinator: it tracks membership, assigns partitions and stores committed offsets. It implements
-// classic groups, consumer groups (KIP-848), share groups (KIP-932) and streams groups (KIP-1071) on kmsg's types, and is independent of
-// connections.
+// Package group is the Kafka group coordinator, which tracks membership, assigns partitions and stores committed offsets. The package
+// implements classic groups, consumer groups (KIP-848), share groups (KIP-932) and streams groups (KIP-1071) on kmsg's types, and is
+// independent of connections.
 //
 // The package uses these terms:
 //
 //   - A row is a record in the control plane's state. Each group has a row, and so does each member of a consumer-type group.
 //   - A consumer-type group is a group whose assignment the coordinator computes: a consumer group, a share group or a streams group.
-//   - The target is a group's target assignment, on which its members converge.
-//   - A claim is a control plane write that makes a broker the coordinator of a group.
+//     group.consumer is nil for a classic group. A classic member uses JoinGroup and SyncGroup, and may be in a consumer group.
+//   - A change is a queued update of a consumer-type group's rows. Changes are stored in order, before the responses that report them.
+//   - The target is a group's target assignment, on which the members converge. A member is converged once it holds its whole target. A job
+//     (targetJob) computes a target from a copy of the group, outside the lock.
+//   - A claim is a control plane write that makes a broker the coordinator of a group. group.epoch is the epoch of the claim, and fences
+//     the coordinator's writes. consumerGroup.epoch is Kafka's group epoch.
+//   - A group is placed on the broker that Config.Placement selects, which claims the group if the group has no live coordinator.
 //   - A term is the period from Serve to Leave. "The lock" is the term's mutex, which guards all groups.
-//   - A parked request waits for its group to be loaded, or for a rebalance.
-//   - A member's silence is the time since a coordinator last heard from the member.
-//   - An outline is the stored state of a classic group without member metadata and assignments.
-//   - A profile is a member's identity and subscription. Its viewer is the principal whose permissions limit a regex subscription.
-//   - A member is Away if it is a static member that has left temporarily. Its successor is the next member with its instance id.
+//   - A parked request waits for its group to be loaded, or for a rebalance. member.join and member.sync are non-nil while the member's
+//     JoinGroup or SyncGroup is parked.
+//   - A pending member id was issued with MEMBER_ID_REQUIRED, and has not been used to join yet.
+//   - A member's silence is the time since a coordinator last heard from the member. A member that was loaded from the stored state is
+//     called unheard until its first request to this coordinator.
+//   - A restore takes the cluster back to an earlier state, and raises the cluster's leader epoch (clusterEpoch).
+//   - An outline is the stored state of a classic group without member metadata and assignments. A member that was loaded from an outline
+//     is outlined until the member rejoins.
+//   - A profile is a member's identity and subscription. The profile's viewer is the principal whose permissions limit a regex
+//     subscription.
+//   - An Away member is a static member that has left temporarily. Its successor is the next member with the same instance id.
 //   - A streams group's layout is its topology resolved against the existing topics: the task counts, or the problem that blocks them.
 //   - The catalog is the coordinator's cache of the existing topics.
-//   - The plane is the control plane. A group is dropped when it is removed from memory; the next request loads it again.
+//   - The plane is the control plane. A dropped group has been removed from memory; the next request loads the group again.
 //
 // Files for all groups:
 //

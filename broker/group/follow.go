@@ -47,6 +47,7 @@ func (t *term) followTopics() {
 		case <-t.ctx.Done():
 			return
 		}
+		// seen is the last version of the permissions. unknown means that any topic may have changed.
 		before := seen
 		if t.config.Permissions != nil {
 			seen = t.config.Permissions.Version()
@@ -66,8 +67,9 @@ func (t *term) topicsChanged(names []string, unknown, permissions bool) {
 		switch {
 		case unknown, permissions && len(c.patterns) > 0, slices.ContainsFunc(names, func(name string) bool { return c.topics[name] > 0 }):
 			c.retarget()
+		// No member subscribes to the topics by name, and the group has no regular expression that could match.
 		case len(c.patterns) == 0:
-		// Too many names wait to be matched against the group's regular expressions, so assume that one matches.
+		// Too many names wait to be matched against the group's regular expressions, so assume a match.
 		case len(c.unmatched)+len(names) > maxUnmatched:
 			c.retarget()
 		default:
@@ -83,8 +85,8 @@ func (t *term) topicsChanged(names []string, unknown, permissions bool) {
 // maxUnmatched limits the topic names that wait to be matched against a group's regular expressions.
 const maxUnmatched = 1000
 
-// matchChanged schedules a new target if one of the group's regular expressions matches a changed topic. Each group runs matchChanged in
-// its own goroutine, so that a slow expression does not delay other groups.
+// matchChanged schedules a new target if one of the group's regular expressions matches a changed topic. c.unmatched queues the names of
+// the changed topics. Each group runs matchChanged in its own goroutine, so that a slow expression does not delay other groups.
 func (c *consumerGroup) matchChanged() {
 	t := c.group.term
 	t.mu.Lock()
@@ -138,7 +140,7 @@ func (t *term) readConfigs() error {
 	return err
 }
 
-// setConfigs applies configs, which are in the order of ids, to the groups. A group without a config gets the defaults.
+// setConfigs applies configs to the groups. configs is in the order of ids, but omits the groups without a config, which get the defaults.
 func (t *term) setConfigs(ids []string, configs []ops.GroupConfig) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

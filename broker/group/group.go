@@ -32,12 +32,12 @@ type Client struct {
 type group struct {
 	term            *term
 	id              string
-	epoch           int64 // this coordinator's epoch for the group, which fences its writes
+	epoch           int64 // this coordinator's epoch for the group, which fences the writes
 	loaded          bool
 	dropped         bool // the group is no longer served, and must not change
 	persisted       bool // the group has a stored state, or committed offsets
 	created         bool // a client has tried to join or commit, which creates a group in Kafka
-	createIfMissing bool // a parked request creates the group if it has no row
+	createIfMissing bool // a parked request creates the group if there is no row
 	// parked holds the requests that wait for the group to be loaded.
 	parked []func(*group, int16)
 	// used is the time of the last request, from which idleTimeout counts.
@@ -92,21 +92,21 @@ type member struct {
 	protocols []protocol // in order of preference
 
 	assignment []byte
-	// epoch is the member epoch from before the group became classic again, or 0. It serves as the member's generation until the next
-	// generation begins.
+	// epoch is the member epoch from before the group became classic again, or 0. The epoch serves as the member's generation until the
+	// next generation begins.
 	epoch       int32
 	deadline    time.Time // when the session expires
 	committed   time.Time // time of the member's last commit
 	isNew       bool      // the member has not yet received a JoinGroup response with its id
 	synced      bool
 	outlined    bool                         // the member was loaded without its metadata, and has not rejoined since
-	unheard     bool                         // the member was loaded, and this coordinator has not heard from it yet
+	unheard     bool                         // the member was loaded, and this coordinator has had no request yet
 	silentSince time.Time                    // when the silence of an unheard member began; see silence.go
 	join        chan *kmsg.JoinGroupResponse // receives the response to a parked JoinGroup; nil if there is none
 	sync        chan *kmsg.SyncGroupResponse // receives the response to a parked SyncGroup; nil if there is none
 }
 
-// protocol is an assignment strategy that a member supports, with the member's metadata for it.
+// protocol is an assignment strategy that a member supports, with the member's metadata for the strategy.
 type protocol struct {
 	Name     string
 	Metadata []byte
@@ -127,7 +127,7 @@ func newGroup(t *term, id string) *group {
 }
 
 // exists returns false for a group that requests have only mentioned. Such a group may still have offsets that were committed before this
-// coordinator loaded it.
+// coordinator loaded the group.
 func (g *group) exists() bool {
 	return g.persisted || g.created || g.phase != empty || g.consumer != nil
 }
@@ -174,10 +174,10 @@ func (g *group) drop(code int16) {
 }
 
 // check returns 0 if a request comes from a member, and otherwise the error code. If the request has an instance id, the member must be the
-// current holder of that instance id.
+// current holder of the instance id.
 func (g *group) check(id string, instance *string) int16 {
 	if instance != nil {
-		// A holder from before a restore may be outdated, so it does not fence the sender; see restore.go.
+		// A holder from before a restore may be outdated, and so does not fence the sender; see restore.go.
 		if known, ok := g.static[*instance]; ok && known != id && !g.predatesRestore(g.members[known]) {
 			return kerr.FencedInstanceID.Code
 		} else if !ok || known != id {
@@ -199,7 +199,8 @@ func (g *group) put(m *member) {
 	g.count(m, 1)
 }
 
-// count adds a member to the group's totals (by = 1), or subtracts it before it changes (by = -1).
+// count adds a member to the group's totals (by = 1), or subtracts the member before a change (by = -1). The totals are the memory usage,
+// the size of the outline, and the number of members that support each protocol.
 func (g *group) count(m *member, by int) {
 	size, outline := m.size()
 	g.charge(by * size)
@@ -279,7 +280,7 @@ func (m *member) preferredProtocol(g *group) string {
 	return ""
 }
 
-// metadata returns the member's metadata for the named protocol, or nil if the member does not support that protocol.
+// metadata returns the member's metadata for the named protocol, or nil if the member does not support the protocol.
 func (m *member) metadata(name string) []byte {
 	for _, p := range m.protocols {
 		if p.Name == name {

@@ -22,8 +22,9 @@ type Successor struct {
 // Groups move in small batches, because all members of a moved group look up their coordinator at the same time.
 const handOverBatchSize, handOverPause = 8, 250 * time.Millisecond
 
-// HandOver transfers each group of this broker to its successor, if successorOf returns one. A group that cannot move without a rebalance
-// stays until a later call. Below ops.GroupHandoverLevel, no group moves. Errors come from the control plane.
+// HandOver transfers each group of this broker to the broker that successorOf returns for the group, if any. Groups move in small batches
+// with pauses, because all members of a moved group look up their coordinator at the same time. A group that cannot move without a
+// rebalance stays until a later call. Below ops.GroupHandoverLevel, no group moves. Errors come from the control plane.
 func (c *Coordinator) HandOver(ctx context.Context, successorOf func(group string) (Successor, bool)) error {
 	t := c.current()
 	if t == nil || c.featureLevel() < ops.GroupHandoverLevel {
@@ -35,6 +36,7 @@ func (c *Coordinator) HandOver(ctx context.Context, successorOf func(group strin
 			var claims []ops.ClaimGroup
 			for ; len(rows) > 0 && len(claims) < min(handOverBatchSize, c.limits.Items); rows = rows[1:] {
 				if to, ok := successorOf(rows[0].GroupID); ok {
+					// Replaces lets the claim take the group from this live broker, but only at the given epoch.
 					claims = append(claims, ops.ClaimGroup{GroupID: rows[0].GroupID, BrokerID: to.BrokerID, BrokerEpoch: to.BrokerEpoch,
 						IfExists: true, Replaces: rows[0].GroupEpoch})
 				}
@@ -54,9 +56,9 @@ func (c *Coordinator) HandOver(ctx context.Context, successorOf func(group strin
 	return nil
 }
 
-// handOver suspends groups, and then claims them for their successors. The groups must be suspended first, because heartbeats are served
-// from memory, so two coordinators would not notice each other. Requests are parked meanwhile. Afterwards each group is loaded again, and
-// its row decides which broker coordinates it.
+// handOver suspends groups, and then claims them for their successors (the brokers that take over). The groups must be suspended first,
+// because heartbeats are served from memory, so two coordinators would not notice each other. Requests are parked meanwhile. Afterwards
+// each group is loaded again, and the row decides which broker is the coordinator.
 func (t *term) handOver(claims []ops.ClaimGroup) error {
 	claims, suspended := t.suspend(claims)
 	if len(claims) == 0 {
@@ -71,12 +73,14 @@ func (t *term) handOver(claims []ops.ClaimGroup) error {
 	case classifyError(err) != unknownOutcome:
 		return err
 	}
+	// The remaining claims failed or have an unknown outcome. Claim those groups for this broker, so that a delayed claim has no effect.
 	t.fenceClaims(claims)
 	return err
 }
 
-// suspend replaces each group that can move with an unloaded placeholder, which parks requests. It returns the claims for these groups, and
-// the placeholders.
+// suspend replaces each group that can move with an unloaded placeholder, which parks requests. The results are the claims for these
+// groups, and the placeholders. A group stays if it cannot move without a rebalance, or if its epoch is no longer the epoch that the claim
+// replaces.
 func (t *term) suspend(claims []ops.ClaimGroup) (kept []ops.ClaimGroup, suspended []*group) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -96,13 +100,13 @@ func (t *term) suspend(claims []ops.ClaimGroup) (kept []ops.ClaimGroup, suspende
 	return kept, suspended
 }
 
-// canMove reports whether everything that the next coordinator needs is stored. Pending offset commits do not matter, because each commit
-// is either applied before the claim or rejected.
+// canMove reports whether everything that the next coordinator needs is stored, so that the group can be handed over without a rebalance.
+// An outline is not enough. Pending offset commits do not matter, because each commit is either applied before the claim or rejected.
 func (g *group) canMove() bool {
 	switch {
 	case !g.loaded || g.writes.running || g.writes.failed || g.writes.outline || len(g.pending) > 0:
 		return false
-	case g.hasSilentMember(g.term.now()): // the next coordinator would restart that member's session timeout
+	case g.hasSilentMember(g.term.now()): // the next coordinator would restart the member's session timeout
 		return false
 	case g.consumer != nil:
 		return g.consumer.state() == stable || g.consumer.state() == empty
@@ -110,7 +114,7 @@ func (g *group) canMove() bool {
 	return g.phase == stable || g.phase == empty
 }
 
-// resume loads the groups that suspend has replaced.
+// resume loads the groups again after an attempt to hand them over. suspended holds the placeholders that parked requests meanwhile.
 func (t *term) resume(suspended []*group) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -133,8 +137,8 @@ func (t *term) notMoved(claims []ops.ClaimGroup, results []ops.ClaimedGroup) (le
 	return left
 }
 
-// fenceClaims claims the groups for this broker instead of their successors. That ends the groups' current epochs, so a delayed duplicate
-// of the first claim cannot take away a group that this broker serves again.
+// fenceClaims claims the groups for this broker instead of their successors. The new claim ends the groups' current epochs, so a delayed
+// duplicate of the first claim cannot take away a group that this broker serves again.
 func (t *term) fenceClaims(claims []ops.ClaimGroup) {
 	request := &ops.ClaimGroupsRequest{Groups: slices.Clone(claims)}
 	for i := range request.Groups {

@@ -21,7 +21,7 @@ type Summary struct {
 	Epoch        int32 // the group epoch, or the generation of a classic group
 	BrokerID     int32 // the coordinator
 	Members      []MemberSummary
-	// NotReady explains why the tasks of a streams group cannot be assigned, or is empty. It may mention any of TopologyTopics.
+	// NotReady explains why the tasks of a streams group cannot be assigned, or is empty. The text may mention any of TopologyTopics.
 	NotReady       string
 	TopologyTopics []string
 }
@@ -44,7 +44,7 @@ type TopicPartitions struct {
 	Partitions []int32
 }
 
-// Inspect reads a group from a node's state, without its coordinator. It returns nil if there is no such group.
+// Inspect reads a group from a node's state, without its coordinator. The result is nil if there is no such group.
 func Inspect(read ops.Reader, id string) (*Summary, error) {
 	var row store.Group
 	var state []byte
@@ -112,7 +112,7 @@ func (s *Summary) addRows(members []ops.GroupMember, assign func(each *MemberSum
 		}
 		assign(&each, m.held())
 		votes[m.Assignor]++
-		// A classic member moves to a new epoch only when its partitions change, so its epoch may be behind in a stable group.
+		// A classic member moves to a new epoch only when its partitions change, so the member's epoch may be behind in a stable group.
 		settled = settled && len(m.Revoking) == 0 && (m.Epoch == s.Epoch || m.Classic != nil)
 		s.Members = append(s.Members, each)
 		s.State = string(stable)
@@ -135,7 +135,7 @@ func (s *Summary) addSharers(members []ops.GroupMember) error {
 	return err
 }
 
-// addClassic decodes the stored state of a classic group, and adds its state, assignor and members to the summary.
+// addClassic decodes the stored state of a classic group, and adds the state, assignor and members to the summary.
 func (s *Summary) addClassic(state []byte) error {
 	g, err := decodeState(state)
 	if err != nil {

@@ -21,11 +21,11 @@ type joinRequest struct {
 	reply     chan *kmsg.JoinGroupResponse
 }
 
-// newMemberTimeout is how long a new member is kept during a rebalance. A new member does not know its id yet, so it cannot send
-// heartbeats, and the coordinator cannot tell whether it is still alive.
+// newMemberTimeout is how long a new member is kept during a rebalance. A new member does not know its id yet and cannot send heartbeats,
+// so the coordinator cannot detect whether the member is alive.
 const newMemberTimeout = 5 * time.Minute
 
-// Join responds to a JoinGroup once its rebalance has led to a new generation, or when ctx ends.
+// Join responds to a JoinGroup once the rebalance has led to a new generation, or when ctx ends.
 func (c *Coordinator) Join(ctx context.Context, client Client, r *kmsg.JoinGroupRequest) *kmsg.JoinGroupResponse {
 	errorResponse := func(code int16) *kmsg.JoinGroupResponse { return joinError(r.MemberID, code) }
 	if code := c.checkJoin(r); code != 0 {
@@ -111,7 +111,7 @@ func (g *group) join(j *joinRequest) {
 		j.reject(kerr.UnknownMemberID.Code)
 	case j.ProtocolType == "" || len(j.protocols) == 0:
 		j.reject(kerr.InconsistentGroupProtocol.Code)
-	case g.writes.running: // an empty group takes the type of the joining member, but only once it is stored as empty
+	case g.writes.running: // an empty group takes the type of the joining member, but only once stored as empty
 		j.reject(kerr.CoordinatorLoadInProgress.Code)
 	default:
 		g.toClassicType()
@@ -119,14 +119,16 @@ func (g *group) join(j *joinRequest) {
 	}
 }
 
-// joinClassic handles a JoinGroup for a classic group. It checks the limits and the protocols, and then issues a member id, adds a member,
-// or lets a known member rejoin.
+// joinClassic handles a JoinGroup for a classic group. joinClassic checks the limits and the protocols, and then issues a member id, adds a
+// member, or lets a known member rejoin.
 func (g *group) joinClassic(j *joinRequest) {
 	_, isPending := g.pending[j.MemberID]
+	// As in Kafka, a join without a member id creates the group.
 	g.created = g.created || j.MemberID == ""
 	switch size, _ := j.size(); {
 	case !g.exists():
 		j.reject(kerr.UnknownMemberID.Code)
+	// Small members are admitted even beyond the memory limit of all groups together.
 	case size > smallMemberBytes && g.term.bytes+size > maxTermBytes && g.members[j.MemberID] == nil:
 		g.log().Warn("kafka: a member must retry joining: consumer groups on this broker have reached their memory limit",
 			"client", j.client.ID, "limit", maxTermBytes)
@@ -166,7 +168,8 @@ func newID(j *joinRequest) string {
 
 const maxIDPrefix = 255
 
-// fits reports whether a joining member fits within the limits on the group's member count, memory and stored state.
+// fits reports whether a joining member fits within the limits on the group's member count, memory and stored state. A member that rejoins,
+// or replaces a static member, counts only with the change in size.
 func (g *group) fits(j *joinRequest) bool {
 	m := g.members[j.MemberID]
 	if j.MemberID == "" && j.InstanceID != nil {
@@ -201,8 +204,8 @@ func (g *group) hasMemberSlot(m *member) bool {
 	return m != nil || len(g.members) < g.term.config.MaxMembers
 }
 
-// issueMemberID gives a client an id with which it must join again (KIP-394). Otherwise clients that time out before their
-// response would leave members behind.
+// issueMemberID gives a client an id with which to join again (KIP-394). Otherwise clients that time out before their response would leave
+// members behind.
 func (g *group) issueMemberID(j *joinRequest) {
 	if len(g.pending) >= maxPending {
 		j.reject(kerr.CoordinatorNotAvailable.Code)
@@ -227,15 +230,17 @@ func (g *group) add(id string, j *joinRequest) {
 	m := &member{id: id, number: g.term.members, instance: j.InstanceID, client: j.client, isNew: true,
 		session: millis(j.SessionTimeoutMillis), rebalance: j.rebalanceTimeout(), protocols: j.protocols}
 	g.put(m)
+	// The member cannot send heartbeats before it knows its id, so the session timeout does not apply yet.
 	m.deadline = g.term.now().Add(newMemberTimeout)
 	g.scheduleCheck(m.deadline)
+	// A newcomer extends the initial rebalance delay of a group that was empty.
 	g.newcomer = true
 	g.parkJoin(m, j)
 	g.rebalanceOr("member " + id + " joined; client reason: " + j.reason())
 }
 
 // rejoin handles the JoinGroup of a known member. If nothing has changed for the member, the response has the current generation, and no
-// rebalance starts. The leader of a stable group is an exception, because it rejoins to start a new assignment.
+// rebalance starts. The leader of a stable group is an exception, because the leader rejoins to start a new assignment.
 func (g *group) rejoin(j *joinRequest) {
 	if code := g.check(j.MemberID, j.InstanceID); code != 0 {
 		j.reject(code)
@@ -253,6 +258,7 @@ func (g *group) rejoin(j *joinRequest) {
 
 // update applies the timeouts and protocols of a member's new JoinGroup, and parks the request.
 func (g *group) update(m *member, j *joinRequest) {
+	// Take the member out of the group's totals while its size and protocols change.
 	g.count(m, -1)
 	m.outlined = false
 	m.client = j.client
@@ -260,6 +266,7 @@ func (g *group) update(m *member, j *joinRequest) {
 	m.rebalance = j.rebalanceTimeout()
 	m.protocols = j.protocols
 	g.count(m, 1)
+	// A new member does not know its id yet, and keeps newMemberTimeout instead of a session timeout.
 	if !m.isNew {
 		g.renewSession(m)
 	}
@@ -267,8 +274,8 @@ func (g *group) update(m *member, j *joinRequest) {
 }
 
 // joinStatic handles the JoinGroup of a static member that has started or restarted. The member replaces any earlier member with the same
-// instance id. In a stable group, it takes over the earlier member's partitions without a rebalance, unless the group's protocol would
-// change, or a write of this generation with an unknown outcome could still bring back the old member id.
+// instance id. In a stable group, the new member takes over the earlier member's partitions without a rebalance, unless the group's
+// protocol would change, or a write of this generation with an unknown outcome could still bring back the old member id.
 func (g *group) joinStatic(j *joinRequest) {
 	old := g.members[g.static[*j.InstanceID]]
 	if old == nil {
@@ -305,7 +312,8 @@ func (g *group) replace(old *member, id string) *member {
 }
 
 // respondToStatic responds to a restarted static member once its new id is stored. If a rebalance has begun meanwhile, the member waits for
-// the end of the rebalance like all other members.
+// the end of the rebalance like all other members. code is the outcome of the write, and previousLeader is the leader's id before the
+// restart.
 func (g *group) respondToStatic(m *member, j *joinRequest, previousLeader string, code int16) {
 	if g.dropped || g.phase != stable || m.join != j.reply {
 		return
@@ -317,7 +325,7 @@ func (g *group) respondToStatic(m *member, j *joinRequest, previousLeader string
 	a := g.joinResponse(m)
 	if j.Version >= 9 {
 		a.SkipAssignment = g.leader == m.id
-	} else { // before SkipAssignment, a leader would compute an assignment, so the member is not told that it is the leader
+	} else { // before SkipAssignment, a leader would compute an assignment, so the member is not named as the leader
 		a.LeaderID = previousLeader
 		a.Members = nil
 	}
@@ -325,7 +333,7 @@ func (g *group) respondToStatic(m *member, j *joinRequest, previousLeader string
 }
 
 // parkJoin holds a JoinGroup until the rebalance has produced a new generation. An earlier request of the same member fails immediately,
-// because the client no longer waits for that response.
+// because the client no longer waits for the earlier response.
 func (g *group) parkJoin(m *member, j *joinRequest) {
 	g.respondToJoin(m, joinError(m.id, kerr.RebalanceInProgress.Code))
 	m.join = j.reply

@@ -60,7 +60,8 @@ func allows(filter []string, value string) bool {
 	return len(filter) == 0 || slices.ContainsFunc(filter, func(f string) bool { return strings.EqualFold(strings.TrimSpace(f), value) })
 }
 
-// list appends the groups of a page that exist and have one of the given states and types.
+// list appends the groups of a page that exist and have one of the given states and types. For a group in memory, the current state and
+// type take precedence over the row.
 func (t *term) list(
 	ctx context.Context, to []kmsg.ListGroupsResponseGroup, page []ops.GroupInfo, states []phase, types []string,
 ) ([]kmsg.ListGroupsResponseGroup, error) {

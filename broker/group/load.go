@@ -26,8 +26,8 @@ func (t *term) load(g *group) {
 	}
 }
 
-// loadAll loads the queued groups in batches until the queue is empty. Groups without a row go to serveUnstored, and groups whose row names
-// another coordinator go to claimOrphans.
+// loadAll loads the queued groups in batches until the queue is empty. A group without a row is created only if a request needs that
+// (serveUnstored). A group whose row names another coordinator is claimed if that coordinator is gone (claimOrphans).
 func (t *term) loadAll() {
 	for {
 		batch := t.nextUnloaded()
@@ -47,7 +47,7 @@ func (t *term) loadAll() {
 				unstored = append(unstored, batch[i])
 			case row.Error == ops.None && !t.isCoordinator(row.BrokerID, row.BrokerEpoch) && t.config.Placement != nil:
 				foreign = append(foreign, batch[i])
-			// There are no member rows to read: the group has never had the consumer type, or has that type and no members.
+			// There are no member rows to read: the group has never had the consumer type, or has the consumer type and no members.
 			case row.Sequence == 0 || (row.Type != "" && row.Members == 0):
 				t.loaded(batch[i], row, nil)
 			default:
@@ -72,7 +72,7 @@ func (t *term) isCoordinator(brokerID int32, brokerEpoch int64) bool {
 	return brokerID == t.brokerID && brokerEpoch == t.brokerEpoch
 }
 
-// describeRows calls do with the row of each group, and returns the number of rows that it has read.
+// describeRows calls do with the row of each group, and returns the number of rows read.
 func (c *Coordinator) describeRows(ctx context.Context, ids []string, do func(i int, row *ops.DescribedGroup)) (int, error) {
 	return split.Each(ids, min(loadBatchSize, c.limits.Items), func(first int, batch []string) error {
 		reply, err := c.plane.DescribeGroups(ctx, &ops.DescribeGroupsRequest{GroupIDs: batch})
@@ -124,7 +124,7 @@ func (t *term) notLoaded(groups []*group, err error) {
 	}
 }
 
-// resume restores a group from its stored state, and serves the parked requests. It drops the group instead if the row does not name this
+// resume restores a group from its stored state, and serves the parked requests. The group is dropped instead if the row does not name this
 // broker as the coordinator, or if the control plane does not support the group's type.
 func (g *group) resume(d *ops.DescribedGroup, members []loadedMember) {
 	if d.Error != ops.None || !g.term.isCoordinator(d.BrokerID, d.BrokerEpoch) ||
@@ -146,7 +146,7 @@ func (g *group) resume(d *ops.DescribedGroup, members []loadedMember) {
 		g.useStreamsType(d.Generation).resume(d.State, members)
 	default:
 		g.resumeClassic(d)
-		for _, m := range members { // left by an interrupted conversion
+		for _, m := range members { // member rows that an interrupted conversion of the group's type left
 			g.record(&change{removed: m.ID, staged: true}, nil)
 		}
 	}
@@ -179,7 +179,8 @@ func (g *group) resumeClassic(d *ops.DescribedGroup) {
 			g.restore(s)
 		}
 	}
-	// This coordinator must store a new range of generations before it issues one; see reserve.
+	// lastIssued is the highest generation that earlier coordinators may have issued. This coordinator must store a new range of reserved
+	// generations before issuing any, so that no generation is issued twice.
 	g.reserved = g.lastIssued
 	if g.phase == preparing {
 		g.waitForJoins(g.term.now().Add(g.rebalanceTimeout()))

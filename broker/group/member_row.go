@@ -16,11 +16,12 @@ import (
 type memberRow struct {
 	profile
 	Epoch int32
-	// PreviousEpoch is the epoch that the member sent when it got Epoch. The member sends that epoch again if the response was lost.
+	// PreviousEpoch is the epoch of the request whose response carried Epoch. The member sends PreviousEpoch again if the response was
+	// lost.
 	PreviousEpoch int32
 	Assigned      partition.Set
 	Revoking      partition.Set // partitions that the member still holds but must revoke
-	Away          bool          // a static member that has left; its partitions are kept for its successor
+	Away          bool          // a static member that has left; the partitions are kept for the successor
 	// Silent is how long coordinators have had no heartbeat from the member, as of the Unix time SilentAtMs.
 	Silent     time.Duration
 	SilentAtMs int64
@@ -45,7 +46,7 @@ type profile struct {
 type classicProfile struct {
 	Session   time.Duration
 	Protocols []string // in order of preference
-	Version   int16    // the version of the member's subscription, which is also used for its assignment
+	Version   int16    // the version of the member's subscription, which is also used for the assignment
 }
 
 // sameSubscription reports whether a target that was computed for one profile is also valid for the other.
@@ -58,7 +59,7 @@ func (p *profile) sameSubscription(other *profile) bool {
 	return p.Regex == other.Regex && p.Assignor == other.Assignor && sameNames(p.Topics, other.Topics)
 }
 
-// sameNames reports whether two lists are equal. It has a fast path for a slice that a heartbeat left unchanged.
+// sameNames reports whether two lists are equal. A slice that a heartbeat left unchanged takes a fast path.
 func sameNames(a, b []string) bool {
 	return len(a) == len(b) && (len(a) == 0 || &a[0] == &b[0] || slices.Equal(a, b))
 }
@@ -73,7 +74,7 @@ func (p *profile) equal(other *profile) bool {
 		(a == b || (a != nil && b != nil && a.Session == b.Session && a.Version == b.Version && slices.Equal(a.Protocols, b.Protocols)))
 }
 
-// size returns an upper bound for the bytes of a row, including its key but excluding its partitions.
+// size returns an upper bound for the bytes of a row, including the key but excluding the partitions.
 func (p *profile) size() int {
 	size := 128 + len(p.ID) + len(p.Instance) + len(p.Rack) + len(p.Client.ID) + len(p.Client.Host) +
 		len(p.Regex) + len(p.Viewer.Name) + len(p.Viewer.Host) + len(p.Viewer.Groups) + namesSize(p.Topics)

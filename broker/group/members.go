@@ -50,7 +50,7 @@ func (c *Coordinator) LeaveGroup(ctx context.Context, r *kmsg.LeaveGroupRequest)
 	return callGroup(ctx, c, r.Group, usesGroup, errorResponse, func(g *group, reply chan *kmsg.LeaveGroupResponse) { reply <- g.leave(r) })
 }
 
-// leave handles a LeaveGroup: it removes the listed members, and rebalances the rest. Before version 3, a request names only one member.
+// leave handles a LeaveGroup by removing the listed members and rebalancing the rest. Before version 3, a request names only one member.
 func (g *group) leave(r *kmsg.LeaveGroupRequest) *kmsg.LeaveGroupResponse {
 	leaving := r.Members
 	a := kmsg.NewPtrLeaveGroupResponse()

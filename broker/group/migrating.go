@@ -10,10 +10,10 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// Migrations decides when a group may start to read topics that are being migrated from another cluster. Checking a member when it joins is
+// Migrations decides when a group may start to read topics that are being migrated from another cluster. Checking a member at the join is
 // not enough, because such a topic can appear later, and the coordinator would assign the topic without any request.
 type Migrations interface {
-	// MayAssign reports whether a consumer group or share group may get partitions of these topics, of which it has none yet. The
+	// MayAssign reports whether a consumer group or share group may get partitions of these topics, of which the group has none yet. The
 	// coordinator repeats the call until the result is true. MayAssign may block until ctx ends.
 	MayAssign(ctx context.Context, group string, share bool, topics []string) bool
 }
@@ -25,7 +25,9 @@ const (
 	migrationsTimeout = 10 * time.Second
 )
 
-// withhold removes from each subscription the migrating topics that the group may not read yet. Other topics are assigned as usual.
+// withhold removes from each subscription the migrating topics that the group may not read yet. A migrating topic is being copied from
+// another cluster, where the group may still be reading. Topics that the group already holds, and other topics, are assigned as usual.
+// j.withheld makes the group check again later.
 func (j *targetJob) withhold(ctx context.Context, migrations Migrations, subscriptions [][]catalog.Entry) {
 	hasMigrating := func(entries []catalog.Entry) bool {
 		return slices.ContainsFunc(entries, func(e catalog.Entry) bool { return e.Migrating })
@@ -57,8 +59,8 @@ func (j *targetJob) withhold(ctx context.Context, migrations Migrations, subscri
 	}
 }
 
-// heldTopics returns the topics in the members' assignments or targets, which Migrations need not approve again. The stored assignments
-// carry that approval over to the next coordinator.
+// heldTopics returns the topics in the members' assignments or targets, which the group may keep reading even if they are being migrated
+// from another cluster. The stored assignments carry the approval of Migrations over to the next coordinator.
 func (j *targetJob) heldTopics() map[store.TopicID]bool {
 	held := map[store.TopicID]bool{}
 	for i := range j.members {

@@ -23,8 +23,8 @@ type subscription struct {
 // lastVersion is the highest known version of subscriptions and assignments. Later versions only add fields.
 const lastVersion = 3
 
-// readSubscription decodes the subscription in a classic member's first protocol. It runs under the lock that all groups share, so it
-// rejects metadata that is larger than a row could hold.
+// readSubscription decodes the subscription in a classic member's first protocol. The decoding runs under the lock that all groups share,
+// so metadata that is larger than a row could hold is rejected.
 func (c *Coordinator) readSubscription(protocols []protocol) (s subscription, ok bool) {
 	for _, p := range protocols {
 		s.protocols = append(s.protocols, p.Name)
@@ -33,7 +33,7 @@ func (c *Coordinator) readSubscription(protocols []protocol) (s subscription, ok
 		s.ReadFrom(protocols[0].Metadata) == nil && s.Version >= 0
 }
 
-// profile builds the profile of a classic member from its subscription and the fields of its JoinGroup.
+// profile builds the profile of a classic member from the subscription and the fields of the JoinGroup.
 func (s *subscription) profile(id string, instance *string, client Client, session, rebalance time.Duration) profile {
 	return profile{
 		ID:        id,
@@ -71,6 +71,7 @@ func (c *consumerGroup) join(j *joinRequest) {
 	case !ok || j.ProtocolType != consumerProtocol ||
 		!slices.ContainsFunc(s.protocols, func(name string) bool { return g.supported[name] == c.classic }):
 		j.reject(kerr.InconsistentGroupProtocol.Code)
+	// Too many changes wait to be stored, so the client must retry later.
 	case g.writes.bytes > maxQueuedBytes:
 		j.reject(kerr.CoordinatorLoadInProgress.Code)
 	case j.MemberID == "" && j.InstanceID == nil && j.Version >= 4:
@@ -89,8 +90,8 @@ func (c *consumerGroup) join(j *joinRequest) {
 	}
 }
 
-// joinAs adds or updates a classic member under id, reconciles its assignment, and responds once its row is stored. m is the member that
-// rejoins, the static member that is replaced, or nil for a new member.
+// joinAs adds or updates a classic member under id, reconciles the assignment, and responds once the member's row is stored. m is the
+// member that rejoins, the static member that is replaced, or nil for a new member.
 func (c *consumerGroup) joinAs(m *consumerMember, id string, j *joinRequest, s *subscription) {
 	var present memberRow
 	if m != nil {
@@ -128,12 +129,12 @@ func (c *consumerGroup) joinAs(m *consumerMember, id string, j *joinRequest, s *
 	})
 }
 
-// classicMember returns the classic member that sent a request, or an error code. It is the counterpart of group.check.
+// classicMember returns the classic member that sent a request, or an error code. group.check does the same in a classic group.
 func (c *consumerGroup) classicMember(id string, instance *string) (*consumerMember, int16) {
 	static := c.static[text(instance)]
 	m := c.members[id]
 	switch {
-	// Another member holds the instance id. A holder from before a restore may be outdated, so it does not fence the sender.
+	// Another member holds the instance id. A holder from before a restore may be outdated, and so does not fence the sender.
 	case static != nil && static != m && !c.predatesRestore(static):
 		return nil, kerr.FencedInstanceID.Code
 	case m == nil || m.Classic == nil || (text(instance) != "" && static != m):
@@ -142,8 +143,8 @@ func (c *consumerGroup) classicMember(id string, instance *string) (*consumerMem
 	return m, 0
 }
 
-// sync handles the SyncGroup of a classic member in a consumer-type group. It responds with the member's current assignment, once the
-// member's row is stored.
+// sync handles the SyncGroup of a classic member in a consumer-type group. The response has the member's current assignment, and is sent
+// once the member's row is stored.
 func (c *consumerGroup) sync(r *kmsg.SyncGroupRequest, reply chan *kmsg.SyncGroupResponse) {
 	m, code := c.classicMember(r.MemberID, r.InstanceID)
 	switch {
@@ -191,6 +192,7 @@ func (c *consumerGroup) heartbeat(r *kmsg.HeartbeatRequest) int16 {
 		m.revokeDeadline = time.Time{}
 		return 0
 	}
+	// Start the rebalance timeout, within which the member must rejoin.
 	c.awaitRelease(m)
 	return kerr.RebalanceInProgress.Code
 }

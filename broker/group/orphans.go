@@ -9,14 +9,15 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// An orphan is a group whose coordinator is gone. Like a group without a row, an orphan belongs to the broker that Placement selects. That
-// broker lists the group, and claims it at the first request for it. Exporters rely on this, because they query the broker that listed a
-// group, and never send FindCoordinator.
+// An orphan is a group whose coordinator is gone. Like a group without a row, an orphan belongs to the broker that Placement selects. The
+// selected broker lists the group, and claims the group at the first request. Exporters rely on this, because they query the broker that
+// listed a group, and never send FindCoordinator.
 
-// claimOrphans handles groups whose rows name another coordinator. It claims the groups that are placed on this broker, and drops the
-// others. A claim has no effect while the other coordinator is alive.
+// claimOrphans handles groups whose rows name another coordinator. The groups that are placed on this broker are claimed, and the others
+// are dropped. A claim has no effect while the other coordinator is alive.
 func (t *term) claimOrphans(groups []*group) {
 	groups = t.keepPlaced(groups)
+	// With ifExists, the claim does not recreate a group that has been deleted meanwhile. Lower feature levels do not support the flag.
 	ifExists := t.featureLevel() >= ops.GroupLifetimeLevel
 	done, err := split.Each(groups, t.limits.Items, func(_ int, batch []*group) error { return t.claim(batch, ifExists) })
 	if err != nil {

@@ -7,7 +7,7 @@ import (
 	"github.com/cpnode/cpnode/broker/internal/expression"
 )
 
-// Viewer is the principal of a member. Its permissions decide which topics the member's regular expression may match.
+// Viewer is the principal of a member. The principal's permissions decide which topics the member's regular expression may match.
 type Viewer struct {
 	Kind access.Kind
 	Name string
@@ -29,7 +29,7 @@ type pattern struct {
 	members int
 }
 
-// compilePattern compiles a regular expression. It returns nil for the empty string, with which a member ends a pattern subscription.
+// compilePattern compiles a regular expression. The result is nil for the empty string, with which a member ends a pattern subscription.
 func compilePattern(ctx context.Context, text string) (*pattern, error) {
 	if text == "" {
 		return nil, nil
@@ -41,7 +41,7 @@ func compilePattern(ctx context.Context, text string) (*pattern, error) {
 	return &pattern{Expression: compiled}, nil
 }
 
-// matchesAny reports whether any pattern matches any of the topics. Matching may be slow, so it must not run under the lock.
+// matchesAny reports whether any pattern matches any of the topics. Matching may be slow, and so must not run under the lock.
 func matchesAny(ctx context.Context, patterns []*pattern, topics ...string) (bool, error) {
 	for _, p := range patterns {
 		for _, topic := range topics {

@@ -20,6 +20,7 @@ func (g *group) rebalance(reason string) {
 	// The first rebalance of an empty group waits for further members (group.initial.rebalance.delay.ms).
 	if g.initial {
 		delay := g.term.config.InitialRebalanceDelay
+		// Each new member (newcomer) extends the delay, up to initialUntil.
 		g.initialUntil = now.Add(max(g.rebalanceTimeout(), delay))
 		g.newcomer = false
 		if delay == 0 {
@@ -38,7 +39,7 @@ func (g *group) waitForJoins(until time.Time) {
 	g.scheduleCheck(until)
 }
 
-// rebalanceOr begins a rebalance, or ends the join phase of the current one if all members have now joined.
+// rebalanceOr begins a rebalance, or ends the join phase of the current rebalance if all members have now joined.
 func (g *group) rebalanceOr(reason string) {
 	if g.phase == preparing {
 		g.tryEndJoin()
@@ -47,7 +48,7 @@ func (g *group) rebalanceOr(reason string) {
 	}
 }
 
-// rebalanceAfterRemoval starts or continues a rebalance after members were removed. If other members have yet to join, it stores the group,
+// rebalanceAfterRemoval starts or continues a rebalance after members were removed. If other members have yet to join, the group is stored,
 // because the next coordinator would otherwise wait for the removed members.
 func (g *group) rebalanceAfterRemoval(reason string) {
 	if g.phase == empty {
@@ -77,7 +78,7 @@ func (g *group) joinTimedOut(now time.Time) {
 	g.endJoin()
 }
 
-// endJoin ends the join phase. It removes the members that have not joined, except static members, and begins a new generation.
+// endJoin ends the join phase. Members that have not joined are removed, except static members, and a new generation begins.
 func (g *group) endJoin() {
 	g.joinDeadline = time.Time{}
 	for _, m := range g.members {
@@ -91,7 +92,7 @@ func (g *group) endJoin() {
 		g.becomeEmpty()
 	case !g.electLeader(): // only static members are left, and none has joined: wait until they join or time out
 		g.waitForJoins(g.term.now().Add(max(g.rebalanceTimeout(), time.Second)))
-	// The generations that the stored state reserves for this coordinator are used up.
+	// The generations that the stored state reserves for this coordinator are used up. reserve stores a new range, and calls endJoin again.
 	case g.lastIssued >= g.reserved:
 		g.reserve()
 	default:
@@ -99,8 +100,8 @@ func (g *group) endJoin() {
 	}
 }
 
-// electLeader keeps the current leader if it has joined, and otherwise elects the oldest member that has joined. It returns false if no
-// member has joined.
+// electLeader keeps a leader that has joined, and otherwise elects the oldest member that has joined. The result is false if no member has
+// joined.
 func (g *group) electLeader() bool {
 	if m := g.members[g.leader]; m != nil && m.join != nil {
 		return true
@@ -130,8 +131,8 @@ func (g *group) becomeEmpty() {
 // reserved range, so that no generation is issued twice.
 const reservedGenerations = 1000
 
-// reserve stores a new range of reserved generations, and then ends the join phase. The next coordinator starts above that range, so that
-// no generation is issued twice.
+// reserve stores a new range of reserved generations, and then ends the join phase. The next coordinator starts above the range, so that no
+// generation is issued twice. If the write fails, the join phase lasts another second, and the write is then repeated.
 func (g *group) reserve() {
 	if g.reserving {
 		return
@@ -150,8 +151,8 @@ func (g *group) reserve() {
 }
 
 // A kafkajs member restarts under a new id if any broker closes a connection between the member's JoinGroup and SyncGroup. The group would
-// then wait for the old member's whole session timeout. Between those requests a kafkajs member owns no partitions, and it sends SyncGroup
-// immediately, so the coordinator can remove it sooner.
+// then wait for the old member's whole session timeout. Between the two requests a kafkajs member owns no partitions, and sends SyncGroup
+// immediately, so the coordinator can remove the member sooner.
 const (
 	kafkajsAssignor    = "RoundRobinAssigner" // the default of kafkajs; no other library uses this name
 	kafkajsSyncTimeout = 8 * time.Second
@@ -170,9 +171,10 @@ func (g *group) beginGeneration() {
 	for _, m := range g.members {
 		m.isNew = false
 		m.synced = false
+		// A member epoch left from the group's time as a consumer group no longer serves as the member's generation.
 		m.epoch = 0
 		g.renewSession(m)
-		// A kafkajs member that restarts before its SyncGroup abandons its id, so remove that id sooner; see kafkajsSyncTimeout.
+		// A kafkajs member that restarts before its SyncGroup abandons its id, so remove the id sooner; see kafkajsSyncTimeout.
 		if g.protocol == kafkajsAssignor && m.session > kafkajsSyncTimeout {
 			m.deadline = g.term.now().Add(kafkajsSyncTimeout)
 			g.scheduleCheck(m.deadline)

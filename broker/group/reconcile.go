@@ -13,10 +13,11 @@ import (
 
 // ownershipReport describes the partitions that a member claims to own in a request.
 type ownershipReport struct {
-	// uses reports whether the member owns a partition. It is nil if the request does not list the owned partitions.
+	// uses reports whether the member owns a partition. uses is nil if the request does not list the owned partitions.
 	uses func(partition.Partition) bool
-	// complete means that the member is joining, or has lost a response. No assignment is in flight to the member, so partitions that it
-	// does not own can be released immediately. They must be, because the member would see no change, and would never report a release.
+	// complete means that the member is joining, or has lost a response. No assignment is in flight to the member, so partitions that the
+	// member does not own can be released immediately. They must be, because the member would see no change, and would never report a
+	// release.
 	complete bool
 }
 
@@ -27,7 +28,7 @@ func (r ownershipReport) released(partitions partition.Set) bool {
 
 // reconcile moves a member as far toward its target assignment as possible, and reports whether the member's row has changed. The member
 // first revokes partitions under its old epoch. Only then does the member get the target's epoch, and the target's partitions that are
-// free.
+// free. r is what the request reports as owned. A share group has no owners, so the member takes the target directly.
 func (c *consumerGroup) reconcile(m *consumerMember, r ownershipReport) (changed bool) {
 	if c.share {
 		return c.takeTarget(m)
@@ -82,9 +83,9 @@ func (c *consumerGroup) release(m *consumerMember) {
 	m.revokeDeadline = time.Time{}
 }
 
-// dropUnsubscribed frees the partitions that a restarted member no longer subscribes to. The member owns nothing yet, and would otherwise
-// read its former topics until the next target. Regular expressions are not matched under the lock, so topics that a different expression
-// selected are dropped too.
+// dropUnsubscribed frees the partitions that a restarted member no longer subscribes to. before is the previous profile. The member owns
+// nothing yet, and would otherwise read the former topics until the next target. Regular expressions are not matched under the lock, so
+// topics that a different expression selected are dropped too.
 func (c *consumerGroup) dropUnsubscribed(m *consumerMember, before *profile) {
 	if c.streams != nil || m.sameSubscription(before) {
 		return
@@ -102,11 +103,13 @@ func (c *consumerGroup) dropUnsubscribed(m *consumerMember, before *profile) {
 	m.Assigned = kept
 }
 
-// grant assigns to a member the missing partitions that are free, and reports whether it assigned any.
+// grant assigns to a member the missing partitions that are free, and reports whether any partition was assigned. missing is the part of
+// the target that the member does not hold yet.
 func (c *consumerGroup) grant(m *consumerMember, missing partition.Set) bool {
 	var granted partition.Set
 	for _, p := range missing {
 		if c.isFree(m, p) {
+			// The member may commit offsets for the partition under this member epoch or a later epoch.
 			p.Since = m.Epoch
 			granted = append(granted, p)
 		}
@@ -116,6 +119,7 @@ func (c *consumerGroup) grant(m *consumerMember, missing partition.Set) bool {
 		return false
 	}
 	if c.streams != nil {
+		// A task that is granted as active replaces the member's standby of the same task.
 		c.streams.dropPromoted(m, granted)
 	}
 	c.hold(m, granted)
@@ -133,7 +137,8 @@ func (c *consumerGroup) mustRejoin(m *consumerMember) bool {
 	return len(surplus) > 0 || slices.ContainsFunc(missing, func(p partition.Partition) bool { return c.owners[p.Log()] == nil })
 }
 
-// checkCommit returns 0 if a commit comes from a member, under an epoch that lets it commit these partitions.
+// checkCommit returns 0 if a commit comes from a member, under an epoch that is valid for these partitions. Generation holds the member
+// epoch. WithoutEpoch marks a request version that is too old for a member of the consumer protocol.
 func (c *consumerGroup) checkCommit(r *Commit) int16 {
 	m := c.members[r.Member]
 	switch {

@@ -16,7 +16,7 @@ type resolver struct {
 	matches map[*pattern][]catalog.Entry
 }
 
-// confirm finds the topics in which members hold partitions that are missing from the catalog, which may lag. It reads these topics from
+// confirm finds the topics in which members hold partitions that are missing from the catalog, which may lag. These topics are read from
 // the control plane into r.newer, so that an outdated catalog does not cause a revocation.
 func (r *resolver) confirm(ctx context.Context, members []jobMember) error {
 	held := map[store.TopicID]int32{} // the minimum partition count that the assignments imply for each topic
@@ -51,13 +51,14 @@ func (r *resolver) confirm(ctx context.Context, members []jobMember) error {
 	return nil
 }
 
-// subscribed returns the topics that a member subscribes to by name, plus the topics that match its regular expression and that the member
+// subscribed returns the topics that a member subscribes to by name, plus the topics that match the regular expression and that the member
 // may describe.
 func (r *resolver) subscribed(ctx context.Context, m *jobMember) ([]catalog.Entry, error) {
 	found, err := r.catalog.Named(ctx, m.row.Topics)
 	if err != nil {
 		return nil, err
 	}
+	// The catalog may lag, so replace the entries of topics that were just read from the control plane.
 	found = r.updated(found, func(name string) bool {
 		_, named := slices.BinarySearch(m.row.Topics, name)
 		return named
@@ -88,6 +89,7 @@ func (r *resolver) matched(ctx context.Context, p *pattern) ([]catalog.Entry, er
 		return nil, err
 	}
 	var found []catalog.Entry
+	// The catalog may lag, so updated replaces the entries of topics that were just read from the control plane.
 	for _, e := range r.updated(slices.Clone(all), func(string) bool { return true }) {
 		matches, err := p.Matches(ctx, e.Name)
 		if err != nil {
@@ -101,8 +103,8 @@ func (r *resolver) matched(ctx context.Context, p *pattern) ([]catalog.Entry, er
 	return found, nil
 }
 
-// updated corrects entries from the catalog with r.newer, the topics that were just read from the control plane. It removes these topics
-// from found, and adds their current entries if wanted returns true.
+// updated corrects entries from the catalog with r.newer, the topics that were just read from the control plane. These topics are removed
+// from found, and their current entries are added if wanted returns true.
 func (r *resolver) updated(found []catalog.Entry, wanted func(name string) bool) []catalog.Entry {
 	found = slices.DeleteFunc(found, func(e catalog.Entry) bool { return r.newer[e.Name].Topic != nil })
 	for name, e := range r.newer {

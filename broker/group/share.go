@@ -10,7 +10,7 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// A share group (KIP-932) is a consumer-type group whose partitions have no owners, so a member gets its target assignment immediately.
+// A share group (KIP-932) is a consumer-type group whose partitions have no owners, so a member gets the target assignment immediately.
 // Records are acquired and acknowledged outside this package, on the broker that holds each share partition.
 
 // SharePlane holds the additional methods that a ConsumerPlane needs to support share groups.
@@ -35,8 +35,8 @@ func (g *group) useShareType(epoch int32) *consumerGroup {
 	return c
 }
 
-// createShareGroup converts a group that has never been used to a share group. It returns 0 if the group is a share group afterwards, and
-// otherwise an error code.
+// createShareGroup converts a group that has never been used to a share group. The result is 0 if the group is a share group afterwards,
+// and otherwise an error code.
 func (c *Coordinator) createShareGroup(ctx context.Context, id string) int16 {
 	const unused = 1 << 14 // a marker that is not a Kafka error code
 	asCode := func(code int16) int16 { return code }
@@ -97,7 +97,7 @@ func (c *Coordinator) ShareHeartbeatAs(
 	return response
 }
 
-// shareHeartbeat handles a ShareGroupHeartbeat like a consumer's heartbeat, and returns the response in that form. A join creates the share
+// shareHeartbeat handles a ShareGroupHeartbeat like a consumer's heartbeat, and returns a consumer's response. A join creates the share
 // group if necessary, and may wait for the member's first target.
 func (c *Coordinator) shareHeartbeat(ctx context.Context, client Client, who Viewer, r *kmsg.ShareGroupHeartbeatRequest) *consumerResponse {
 	if !c.ServesShareType() {
@@ -151,8 +151,8 @@ func newShareHeartbeatRequest(
 	})
 }
 
-// takeTarget gives a member of a share group its whole target assignment, and reports whether the member's row has changed. It is the
-// counterpart of reconcile.
+// takeTarget gives a member of a share group its whole target assignment, and reports whether the member's row has changed. Unlike in a
+// consumer group (reconcile), partitions have no owners, so nothing is revoked first. c.targeting.epoch is the target's epoch.
 func (c *consumerGroup) takeTarget(m *consumerMember) (changed bool) {
 	if !m.hasTarget || (m.converged && m.Epoch == c.targeting.epoch) {
 		return false

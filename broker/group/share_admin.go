@@ -48,7 +48,7 @@ func asShareMember(m *kmsg.ConsumerGroupDescribeResponseGroupMember) kmsg.ShareG
 }
 
 // ShareOffsets returns the partitions of a share group, sorted by topic id and number. The result is empty for any other group. Any broker
-// for which ServesShareType is true may call it. Errors come from the control plane.
+// for which ServesShareType is true may call ShareOffsets. Errors come from the control plane.
 func (c *Coordinator) ShareOffsets(ctx context.Context, id string) (all []ops.ShareOffset, err error) {
 	for request := (&ops.ListSharePartitionsRequest{GroupID: id, Limit: int64(min(listPageSize, c.limits.Items))}); ; {
 		page, err := c.sharePlane.ListSharePartitions(ctx, request)
@@ -63,7 +63,7 @@ func (c *Coordinator) ShareOffsets(ctx context.Context, id string) (all []ops.Sh
 	}
 }
 
-// ResetShareOffsets sets the start offsets of a share group without members, and creates the group if necessary. It returns either one
+// ResetShareOffsets sets the start offsets of a share group without members, and creates the group if necessary. The result is either one
 // error code for the whole request, or one code for each partition.
 func (c *Coordinator) ResetShareOffsets(ctx context.Context, id string, to []ops.AlterSharePartition) (code int16, each []int16) {
 	if id == "" {
@@ -83,7 +83,8 @@ func (c *Coordinator) DeleteShareOffsets(ctx context.Context, id string, partiti
 	return c.alterEmpty(ctx, id, ops.ShareDelete, partitions)
 }
 
-// alterEmpty applies an action to partitions of a share group, once the group is stored without members.
+// alterEmpty applies an action (reset or delete) to partitions of a share group, once the group is stored without members. The result is
+// either one error code for the whole request, or one code for each partition.
 func (c *Coordinator) alterEmpty(ctx context.Context, id, action string, partitions []ops.AlterSharePartition) (int16, []int16) {
 	s := c.visitExisting(ctx, []string{id}, func(g *group, respond func(adminResult)) {
 		if g.isShare() {
@@ -104,6 +105,7 @@ func (c *Coordinator) alterEmpty(ctx context.Context, id, action string, partiti
 		if code == ops.UnknownTopicOrPartition {
 			each[i] = kerr.UnknownTopicOrPartition.Code
 		} else if s.code = groupErrors[code]; s.code != 0 {
+			// Drop the group from memory if the group is gone or has another coordinator.
 			c.forget(id, s)
 			return s.code, nil
 		}

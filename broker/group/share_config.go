@@ -151,7 +151,7 @@ func (c *ShareConfig) Check(config map[string]string) error {
 		if err := ops.CheckGroupConfig(key, config[key]); err != nil {
 			return err
 		}
-		values[key], _ = strconv.ParseInt(config[key], 10, 32) // checked above, if it is a number
+		values[key], _ = strconv.ParseInt(config[key], 10, 32) // checked above for a numeric key
 		if isNumber && (values[key] < low[key] || values[key] > high[key]) {
 			return fmt.Errorf("%s: %.100q must be %d to %d (group.share.min.%s and group.share.max.%[5]s)",
 				key, config[key], low[key], high[key], strings.TrimPrefix(key, "share."))

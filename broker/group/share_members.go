@@ -12,13 +12,13 @@ import (
 type ShareMember struct {
 	ID     string
 	Client Client
-	// User is zero if the member has not authenticated, or if its coordinator runs a release that does not store users.
+	// User is zero if the member has not authenticated, or if the coordinator runs a release that does not store users.
 	User Viewer
 	// Topics lists the subscribed topics, sorted.
 	Topics []string
 }
 
-// ShareMembers returns the members of a share group, using stale reads. Any broker for which ServesShareType is true may call it.
+// ShareMembers returns the members of a share group, using stale reads. Any broker for which ServesShareType is true may call ShareMembers.
 func (c *Coordinator) ShareMembers(ctx context.Context, id string) ([]ShareMember, error) {
 	var members []ShareMember
 	for request := (&ops.ListGroupMembersRequest{GroupID: id}); ; {

@@ -14,7 +14,7 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// shareJob is the part of a targetJob that is specific to share groups: each partition must have a stored row before it is assigned.
+// shareJob is the part of a targetJob that is specific to share groups: each partition must have a stored row before being assigned.
 type shareJob struct {
 	group string
 	epoch int64
@@ -22,7 +22,9 @@ type shareJob struct {
 	occupied chan int16
 }
 
-// newShareJob returns nil unless the group is a share group that has members and is still served.
+// newShareJob returns the share-specific part of a target job, or nil unless the group is a share group that has members and is still
+// served. The job's channel receives the outcome of storing the oldest member: the job creates partition rows only once the stored group
+// has a member.
 func (c *consumerGroup) newShareJob() *shareJob {
 	if !c.share || c.group.dropped || len(c.members) == 0 {
 		return nil
@@ -33,7 +35,8 @@ func (c *consumerGroup) newShareJob() *shareJob {
 }
 
 // createRows creates the missing partition rows for the topics. As in Kafka, a partition that was added to a topic that the group already
-// reads starts at offset 0, so that no record is skipped. Any other partition gets its start offset when a broker first claims it.
+// reads starts at offset 0, so that no record is skipped. Any other partition gets its start offset when a broker first claims the
+// partition; until then the start offset is -1.
 func (j *shareJob) createRows(ctx context.Context, c *Coordinator, topics []catalog.Entry) error {
 	// Wait until the stored group has a member. Until then, an administrator could still delete the partition rows.
 	if code := await(ctx, j.occupied, func(code int16) int16 { return code }); code != 0 {
@@ -70,8 +73,8 @@ func (j *shareJob) createRows(ctx context.Context, c *Coordinator, topics []cata
 	return err
 }
 
-// alterShares applies an action to partitions of a share group, in batches. It returns one code for each partition, up to the first request
-// that fails.
+// alterShares applies an action to partitions of a share group, in batches. The result has one code for each partition, up to the first
+// request that fails.
 func (c *Coordinator) alterShares(
 	ctx context.Context, id string, epoch int64, action string, partitions []ops.AlterSharePartition,
 ) (codes []ops.Code, err error) {
@@ -86,7 +89,8 @@ func (c *Coordinator) alterShares(
 	return codes, err
 }
 
-// repeat gives each member with an empty target a partition to share with another member.
+// repeat gives each member with an empty target a partition to share with another member, in a share group with more members than
+// partitions. before records a partition that each member had, which the member keeps if the balance allows.
 func (j *targetJob) repeat(g *assignor.Group, topics []catalog.Entry, targets []partition.Set) {
 	before := map[int]assignor.Place{}
 	for i := range j.members {

@@ -9,12 +9,12 @@ import (
 
 // A member's silence is the time since a coordinator last heard from the member.
 //
-// A new coordinator cannot know when a member last sent a heartbeat, so it would give each member a full session timeout. If coordinators
-// changed more often than that, a dead member would never be removed. Each coordinator therefore stores the silence of such members, with a
-// timestamp, and the next coordinator waits only for the rest of the session.
+// A new coordinator cannot know when a member last sent a heartbeat, and so would give each member a full session timeout. If coordinators
+// changed more often than once per timeout, a dead member would never be removed. Each coordinator therefore stores the silence of such
+// members, with a timestamp, and the next coordinator waits only for the rest of the session.
 
 const (
-	// firstSilence is how long a new coordinator waits before it first stores silence. Clients send their first heartbeat sooner, so a
+	// firstSilence is how long a new coordinator waits before first storing silence. Clients send their first heartbeat sooner, so a
 	// healthy group causes no write.
 	firstSilence = 5 * time.Second
 	// missedHeartbeatAfter is a little more than the heartbeat interval of most classic members.
@@ -23,12 +23,12 @@ const (
 	silenceInterval = 2 * time.Second
 	// resignSilenceTimeout limits how long Resign waits for silence to be stored, which leaves most of the time for offset commits.
 	resignSilenceTimeout = 250 * time.Millisecond
-	// maxUnservedSilence caps the time that silenceOnLoad adds. It covers the time until a group without live members is adopted, plus the
-	// age of the stored value.
+	// maxUnservedSilence caps the time that silenceOnLoad adds. The cap covers the time until a group without live members is adopted, plus
+	// the age of the stored value.
 	maxUnservedSilence = 10 * time.Second
 )
 
-// silenceOnLoad returns a member's stored silence plus the time since it was stored, during which the group may have had no coordinator.
+// silenceOnLoad returns a member's stored silence plus the time since the write, during which the group may have had no coordinator.
 //
 // A live member may have had no coordinator to send heartbeats to, and the clocks of two brokers may differ. The added time is therefore
 // limited to a part of the session, and the member keeps enough time to find this coordinator.
@@ -40,7 +40,8 @@ func silenceOnLoad(stored time.Duration, storedAtMs int64, session time.Duration
 	return stored + max(unserved, 0)
 }
 
-// resumeSession starts the session of a classic member that was loaded. The session is shortened by the member's silence.
+// resumeSession starts the session of a classic member that was loaded. The session is shortened by the member's silence. silenceDue
+// schedules the next write of the silence, which comes sooner if the stored state already has a silent member (silenceStored).
 func (g *group) resumeSession(m *member, silent time.Duration) {
 	now := g.term.now()
 	m.unheard = true
@@ -55,8 +56,8 @@ func (g *group) resumeSession(m *member, silent time.Duration) {
 }
 
 // silenceToStore returns the silence to store for a classic member. The result is zero once this coordinator has heard from the member,
-// because later heartbeats would not correct the stored value. A resigning coordinator accepts no more heartbeats, so it stores the actual
-// silence.
+// because later heartbeats would not correct the stored value. A coordinator that is shutting down (resigning) accepts no more heartbeats,
+// and so stores the actual silence.
 func (g *group) silenceToStore(m *member) time.Duration {
 	now := g.term.now()
 	switch {
@@ -75,7 +76,8 @@ func (c *consumerGroup) silence(m *consumerMember, now time.Time) time.Duration 
 	return c.sessionOf(m) - m.deadline.Sub(now)
 }
 
-// hasSilentMember reports whether a member has probably died: it has missed heartbeats, and used a quarter of its session.
+// hasSilentMember reports whether a member has probably died: the member has missed heartbeats, and used a quarter of the session. A
+// classic group is checked only while stable.
 func (g *group) hasSilentMember(now time.Time) bool {
 	if c := g.consumer; c != nil {
 		for _, m := range c.members {
@@ -94,7 +96,7 @@ func (g *group) hasSilentMember(now time.Time) bool {
 }
 
 // hasOutdatedSilence reports whether the stored silence of a member is outdated. A coordinator that shuts down (Resign) stores such a
-// group, so that the next coordinator continues the member's session timeout instead of restarting it.
+// group, so that the next coordinator continues the member's session timeout instead of starting anew.
 func (g *group) hasOutdatedSilence(now time.Time) bool {
 	if c := g.consumer; c != nil {
 		for _, m := range c.members {
@@ -109,6 +111,7 @@ func (g *group) hasOutdatedSilence(now time.Time) bool {
 			return true
 		}
 	}
+	// All members are alive, but the stored state still has a silent member.
 	return g.silenceStored && g.phase == stable
 }
 
@@ -116,8 +119,8 @@ func (c *consumerGroup) hasMissedHeartbeat(m *consumerMember, now time.Time) boo
 	return m.unheard || c.silence(m, now) >= c.group.timing.HeartbeatInterval+time.Second
 }
 
-// storeSilences stores the groups that have a silent member, on behalf of a resigning coordinator. It returns when the groups are stored,
-// when ctx ends, or after resignSilenceTimeout.
+// storeSilences stores the groups that have a silent member, when the coordinator shuts down (Resign), so that the next coordinator
+// continues the session timeouts. The call returns when the groups are stored, when ctx ends, or after resignSilenceTimeout.
 func (t *term) storeSilences(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, resignSilenceTimeout)
 	defer cancel()
@@ -173,7 +176,8 @@ func (g *group) storeSilence(now time.Time) {
 	}
 }
 
-// memberSilenceInterval is the silenceInterval of consumer-type groups. It is longer, because each silent member costs a row write.
+// memberSilenceInterval is the silenceInterval of consumer-type groups. The interval is longer, because each silent member costs a row
+// write.
 const memberSilenceInterval = 5 * time.Second
 
 // awaitMembers starts to measure the silence of the members that were just loaded. Each member's session is shortened by the silence that
@@ -190,7 +194,8 @@ func (c *consumerGroup) awaitMembers() {
 	}
 }
 
-// storeSilence stores the silence of the loaded members that have not been heard from, unless earlier changes are still queued.
+// storeSilence stores the silence of the loaded members that have not been heard from, unless earlier changes are still queued. While such
+// members remain, silenceDue schedules the next call.
 func (c *consumerGroup) storeSilence(now time.Time) {
 	c.silenceDue = time.Time{}
 	busy := len(c.group.writes.changes) > 0

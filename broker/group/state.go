@@ -25,13 +25,13 @@ type storedGroup struct {
 
 	// Outline is set if the members' metadata and assignments did not fit, and were omitted.
 	Outline bool
-	// SilentMs holds each member's silence (see silence.go). It is empty if no member is silent.
+	// SilentMs holds each member's silence (see silence.go). The list is empty if no member is silent.
 	SilentMs []int64
-	// Epochs holds each member's epoch from when the group became classic again, or 0. It is empty if all are 0.
+	// Epochs holds each member's epoch from when the group became classic again, or 0. The list is empty if all are 0.
 	Epochs []int32
 	// LeaderEpoch is the cluster's leader epoch, which a restore raises.
 	LeaderEpoch int32
-	// SilentAtMs is the Unix time at which SilentMs was measured. It is 0 if SilentMs is empty, or was stored by an earlier release.
+	// SilentAtMs is the Unix time at which SilentMs was measured. The time is 0 if SilentMs is empty, or was stored by an earlier release.
 	SilentAtMs int64
 }
 
@@ -45,8 +45,6 @@ type storedMember struct {
 	Protocols   []protocol
 	Assignment  []byte
 }
-
-// A stored value is an array of its fields, in the order in which they are declared.
 
 // fields returns pointers to the fields. A stored value is an array of its fields, in the order in which they are declared.
 func (s *storedGroup) fields() []any {
@@ -66,7 +64,8 @@ func (s *storedGroup) DecodeMsgpack(d *msgpack.Decoder) error  { return decodeFi
 func (m *storedMember) DecodeMsgpack(d *msgpack.Decoder) error { return decodeFields(d, m.fields()) }
 func (p *protocol) DecodeMsgpack(d *msgpack.Decoder) error     { return decodeFields(d, p.fields()) }
 
-// EncodeMsgpack omits the trailing fields after Members while they are unused.
+// EncodeMsgpack omits the trailing fields after Members while they are unused. From the end, these are SilentAtMs, LeaderEpoch, Epochs, and
+// the pair of Outline and SilentMs.
 func (s *storedGroup) EncodeMsgpack(e *msgpack.Encoder) error {
 	fields := s.fields()
 	switch {
@@ -96,7 +95,8 @@ func decodeFields(dec *msgpack.Decoder, fields []any) error {
 	return err
 }
 
-// state returns a snapshot of the group for storing.
+// state returns a snapshot of a classic group for storing. The snapshot reserves a range of generations for this coordinator; the next
+// coordinator starts above the range.
 func (g *group) state() *storedGroup {
 	s := &storedGroup{
 		Version:     stateVersion,
@@ -108,6 +108,8 @@ func (g *group) state() *storedGroup {
 		LeaderEpoch: g.leaderEpoch(),
 	}
 	for _, m := range g.sorted() {
+		// A new member does not know its id yet, and is omitted, except in the write that reserves generations just before the join phase
+		// ends.
 		if m.isNew && g.phase == preparing && !g.reserving {
 			continue // if this coordinator fails mid-rebalance, the client joins the next coordinator as a new member
 		}
@@ -115,6 +117,7 @@ func (g *group) state() *storedGroup {
 			SessionMs: m.session.Milliseconds(), RebalanceMs: m.rebalance.Milliseconds(), Protocols: m.protocols, Assignment: m.assignment})
 		s.SilentMs = append(s.SilentMs, g.silenceToStore(m).Milliseconds())
 		s.Outline = s.Outline || m.outlined
+		// m.epoch is nonzero only just after a consumer group has become classic.
 		s.Epochs = append(s.Epochs, m.epoch)
 	}
 	if !slices.ContainsFunc(s.Epochs, func(epoch int32) bool { return epoch != 0 }) {
@@ -128,9 +131,10 @@ func (g *group) state() *storedGroup {
 	return s
 }
 
-// restore rebuilds a classic group from its stored state. Each member gets its session timeout minus its stored silence.
+// restore rebuilds a classic group from its stored state. Each member's session timeout is shortened by the stored silence.
 func (g *group) restore(s *storedGroup) {
 	g.generation = s.Generation
+	// The previous coordinator may have issued any generation up to Reserved.
 	g.lastIssued = max(s.Generation, s.Reserved)
 	g.protocol = s.Protocol
 	g.leader = s.Leader
@@ -198,8 +202,8 @@ func decodeState(data []byte) (*storedGroup, error) {
 
 // decodeStored decodes an array whose first element must be stateVersion.
 func decodeStored(data []byte, into any) error {
-	// Validate the data by skipping over it first. Skip fails if a declared length exceeds the data, whereas Decode would allocate memory
-	// for that length.
+	// Validate the data with Skip first. Skip fails if a declared length exceeds the data, whereas Decode would allocate memory for the
+	// declared length.
 	if err := msgpack.NewDecoder(bytes.NewReader(data)).Skip(); err != nil {
 		return fmt.Errorf("state of %d bytes: %w", len(data), err)
 	}

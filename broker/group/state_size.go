@@ -13,7 +13,7 @@ import (
 // Memory limits for members, their metadata and their assignments.
 const (
 	maxGroupBytes = 64 << 20
-	// maxTermBytes limits the members of all groups together. Above it, only members of up to smallMemberBytes may join.
+	// maxTermBytes limits the members of all groups together. Above the limit, only members of up to smallMemberBytes may join.
 	maxTermBytes     = 256 << 20
 	smallMemberBytes = 4 << 10
 )
@@ -25,11 +25,11 @@ func (c *Coordinator) maxStateBytes() int {
 	return max(entry-16<<10, entry/2)
 }
 
-// maxProfileBytes returns how many bytes of a member's row may hold its names and subscription. The rest is for its partitions.
+// maxProfileBytes returns how many bytes of a member's row may hold the names and the subscription. The rest is for the partitions.
 func (c *Coordinator) maxProfileBytes() int { return c.maxStateBytes() * 2 / 5 }
 
-// pack encodes a state so that it fits in a Raft log entry. It tries the plain encoding, then compression, and finally an outline, in which
-// case whole is false. The members of a group have nearly identical metadata, which compresses to little more than one copy.
+// pack encodes a state to fit in a Raft log entry. pack tries the plain encoding, then compression, and finally an outline, in which case
+// whole is false. The members of a group have nearly identical metadata, which compresses to little more than one copy.
 func (c *Coordinator) pack(s *storedGroup) (state []byte, whole bool) {
 	if state = s.encode(); len(state) <= c.maxStateBytes() {
 		return state, true

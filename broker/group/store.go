@@ -14,7 +14,7 @@ import (
 // writeState tracks the writes of a group's state to the control plane.
 type writeState struct {
 	running bool
-	then    []func(code int16) // called when the current state, or a later one, is stored
+	then    []func(code int16) // called when the current state, or a later state, is stored
 	failed  bool               // the last write failed, so the stored state is outdated
 	outline bool               // the stored state omits the members' metadata and assignments
 	// uncertainGeneration is the generation of a write whose outcome is unknown, and which may still be applied. Where such a late write
@@ -31,8 +31,8 @@ type writeState struct {
 // retryTimeout is how long calls to the control plane are retried before clients get an error.
 const retryTimeout = 10 * time.Second
 
-// store writes the group's state to the control plane in the background. The argument then, which may be nil, is called afterwards, with 0
-// or a Kafka error code. The group may have been dropped by that time.
+// store writes the group's state to the control plane in the background. The callback named then, which may be nil, is called afterwards,
+// with 0 or a Kafka error code. The group may have been dropped by then.
 func (g *group) store(then func(code int16)) {
 	if g.consumer != nil {
 		g.record(&change{}, then)
@@ -52,16 +52,17 @@ func (g *group) startStoring() {
 	}
 }
 
-// groupWrite is one write in flight. It holds either the state of a classic group or changes of members.
+// groupWrite is one write in flight. A write holds either the state of a classic group or changes of members.
 type groupWrite struct {
 	request *ops.PutGroupRequest
 	state   *storedGroup // shares only immutable bytes with the group
-	whole   bool         // state fits in the request, so it was not reduced to an outline
+	whole   bool         // state fits in the request, and was not reduced to an outline
 	then    []func(code int16)
 	changes []*change
 	ready   chan struct{} // closed when the commits before the changes have an outcome
 }
 
+// complete passes the outcome of a write, 0 or a Kafka error code, to all callbacks that wait for the write or for its changes.
 func (s *groupWrite) complete(code int16) {
 	for _, then := range s.then {
 		then(code)
@@ -71,7 +72,8 @@ func (s *groupWrite) complete(code int16) {
 	}
 }
 
-// storeAll performs the group's pending writes, one at a time.
+// storeAll performs the group's pending writes, one at a time. If finishWrite returns false, the write was requeued, and is repeated after
+// a backoff.
 func (t *term) storeAll(g *group) {
 	began := t.now()
 	retry := 0
@@ -79,7 +81,7 @@ func (t *term) storeAll(g *group) {
 	for s := t.nextWrite(g); s != nil; s = t.nextWrite(g) {
 		t.prepare(g, s)
 		reply, err := t.plane.PutGroup(t.ctx, s.request)
-		// A write with a sequence is idempotent, so it is retried until its outcome is known.
+		// A write with a sequence number is idempotent, and so is retried until the outcome is known.
 		for err != nil && s.request.Sequence != 0 && classifyError(err) != permanentError && mayRetry() && t.backOff(&retry) {
 			reply, err = t.plane.PutGroup(t.ctx, s.request)
 		}
@@ -92,8 +94,8 @@ func (t *term) storeAll(g *group) {
 	}
 }
 
-// prepare encodes a write, and waits for the offset commits that precede its changes. It runs outside the lock, because the state may be
-// several megabytes.
+// prepare encodes a write, which holds either the state of a classic group (s.state) or changes of members. For changes, prepare also waits
+// for the earlier offset commits. The encoding runs outside the lock, because the state may be several megabytes.
 func (t *term) prepare(g *group, s *groupWrite) {
 	if s.state == nil {
 		s.request.MemberStates = memberStates(s.changes, s.request.Type == ops.ShareGroupType)
@@ -109,8 +111,8 @@ func (t *term) prepare(g *group, s *groupWrite) {
 	}
 }
 
-// nextWrite returns the group's next write, or nil if nothing is pending. It also converts a consumer-type group to a classic group if only
-// classic members are left, which is safe here because no write is in flight.
+// nextWrite returns the group's next write, or nil if nothing is pending. nextWrite also converts a consumer-type group to a classic group
+// if only classic members are left, which is safe here because no write is in flight.
 func (t *term) nextWrite(g *group) (s *groupWrite) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -124,6 +126,7 @@ func (t *term) nextWrite(g *group) (s *groupWrite) {
 		g.toClassicType()
 	}
 	switch {
+	// w.then holds a callback for each requested write of a classic group's state.
 	case len(w.then) > 0:
 		s = &groupWrite{
 			state: g.state(),
@@ -150,7 +153,8 @@ func (t *term) nextWrite(g *group) (s *groupWrite) {
 	return s
 }
 
-// finishWrite handles the response to a write. It returns false if the group's current state should be written again.
+// finishWrite handles the response to a write. The result is false if the group's current state should be written again, which happens only
+// while mayRetry is true.
 func (t *term) finishWrite(g *group, s *groupWrite, reply *ops.PutGroupResponse, err error, mayRetry bool) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -170,6 +174,7 @@ func (t *term) finishWrite(g *group, s *groupWrite, reply *ops.PutGroupResponse,
 			break
 		}
 		if kind == unknownOutcome {
+			// The write may still be applied later, so remember its generation.
 			g.writes.uncertainGeneration = s.request.Generation
 		}
 		if kind != permanentError && mayRetry {
@@ -187,6 +192,7 @@ func (t *term) finishWrite(g *group, s *groupWrite, reply *ops.PutGroupResponse,
 		g.persisted = true
 		g.writes.sequence = s.request.Sequence
 		if s.state != nil {
+			// The stored state lets this coordinator issue generations up to Reserved.
 			g.reserved = max(g.reserved, s.state.Reserved)
 		}
 	}
@@ -195,7 +201,7 @@ func (t *term) finishWrite(g *group, s *groupWrite, reply *ops.PutGroupResponse,
 	return true
 }
 
-// errorKind classifies a control plane error by what it implies for a write.
+// errorKind classifies a control plane error by the consequence for a write.
 type errorKind int
 
 const (
@@ -217,7 +223,7 @@ func classifyError(err error) errorKind {
 }
 
 // clientErrorCode maps a control plane error to a Kafka error code. All clients retry after COORDINATOR_NOT_AVAILABLE. UNKNOWN_SERVER_ERROR
-// is fatal to a consumer, so it is returned only for a request that no broker could store.
+// is fatal to a consumer, and so is returned only for a request that no broker could store.
 func clientErrorCode(err error) int16 {
 	if ops.HasCode(err, ops.InvalidRequest, ops.RequestTooLarge) {
 		return kerr.UnknownServerError.Code
@@ -227,7 +233,7 @@ func clientErrorCode(err error) int16 {
 
 var planeBackoff = backoff.Policy{First: 20 * time.Millisecond, Max: time.Second}
 
-// backOff sleeps before a retry, and increments retry. It returns false if the term has ended.
+// backOff sleeps before a retry, and increments retry. The result is false if the term has ended.
 func (t *term) backOff(retry *int) bool {
 	err := sleep.By(t.ctx, t.config.Clock, planeBackoff.Delay(*retry))
 	*retry++

@@ -22,7 +22,8 @@ type streamsGroup struct {
 	streamsState
 	settings streamsSettings
 
-	// layout is the topology resolved against the topics that the last target computation saw. It is nil before the first computation.
+	// layout is the topology resolved against the topics that the last target computation saw. The field is nil before the first
+	// computation.
 	layout *streamsLayout
 	// delayed is set during the initial rebalance delay, which began at delayedSince.
 	delayed      bool
@@ -33,7 +34,7 @@ type streamsGroup struct {
 	endpoints endpointTable
 }
 
-// streamsState is the stored state of a streams group, apart from its members. It is written only when it changes.
+// streamsState is the stored state of a streams group, apart from the members. The state is written only after a change.
 type streamsState struct {
 	topology *topology.Topology // nil if the stored topology could not be decoded; the group then has no members
 	// shutdownBy is the member that requested the shutdown of the whole application. The request stays until all members have left.
@@ -61,6 +62,7 @@ func (g *group) toStreamsType(b *heartbeatRequest) *consumerResponse {
 	switch {
 	case g.consumer != nil:
 		return heartbeatError(kerr.GroupIDNotFound.Code, "Group %s is not a streams group.", g.id)
+	// Only a join can convert the group. checkConversion returns the error for any other heartbeat.
 	case b.MemberEpoch != joinEpoch:
 		return g.checkConversion(b)
 	case g.phase != empty:
@@ -69,11 +71,12 @@ func (g *group) toStreamsType(b *heartbeatRequest) *consumerResponse {
 	case g.writes.running:
 		return heartbeatError(kerr.CoordinatorLoadInProgress.Code, "")
 	}
+	// The group epoch starts above every generation that a classic member may have received.
 	g.useStreamsType(max(g.lastIssued, g.reserved) + 1)
 	return nil
 }
 
-// topologyBytesFactor estimates a topology's size in memory, with its indexes and layout, as a multiple of its encoded size.
+// topologyBytesFactor estimates a topology's size in memory, including indexes and layout, as a multiple of the encoded size.
 const topologyBytesFactor = 8
 
 // setTopology replaces the group's topology, and updates the subscribed topics and the memory usage. The new topology may be nil.
@@ -124,7 +127,7 @@ func (s *storedStreams) DecodeMsgpack(d *msgpack.Decoder) error {
 	return decodeFields(d, []any{&s.Version, &s.Topology, &s.ShutdownBy})
 }
 
-// decodeStreamsState decodes the stored state of a streams group: its topology, and any request to shut down the application.
+// decodeStreamsState decodes the stored state of a streams group: the topology, and any request to shut down the application.
 func decodeStreamsState(data []byte) (streamsState, error) {
 	var stored storedStreams
 	if err := decodeStored(data, &stored); err != nil {

@@ -17,7 +17,8 @@ type taskAssignment struct {
 	first    []int // the index of each subtopology's first task, followed by the total number of tasks
 }
 
-// assignTasks computes the members' new targets. Each target may take up to maxBytes in its member's row.
+// assignTasks computes the members' new targets. The targets are empty if the layout has a problem, or if the topics are withheld during a
+// migration. Each target may take up to maxBytes in the member's row.
 func (j *targetJob) assignTasks(maxBytes int) {
 	j.assignor = assignor.StickyName
 	targets := make([]partition.Set, len(j.members))
@@ -37,6 +38,7 @@ func newTaskAssignment(s *streamsJob) *taskAssignment {
 	for i, count := range s.layout.Tasks {
 		stateful := len(s.topology.Subtopologies[i].StateChangelogTopics) > 0
 		a.Stateful = append(a.Stateful, slices.Repeat([]bool{stateful}, int(count))...)
+		// The tasks are numbered consecutively. first holds the index of each subtopology's first task, followed by the total.
 		a.first = append(a.first, len(a.Stateful))
 	}
 	a.Replicas = s.settings.standbyReplicas
@@ -57,7 +59,7 @@ func (a *taskAssignment) index(subtopology string, number int32) (int, bool) {
 }
 
 // addMembers adds the members with their processes, cached state and current tasks. tags lists the client tags that determine a zone. A
-// process is in the zone of its first member.
+// process is an instance of the application, whose threads are members, and is in the zone of its first member.
 func (a *taskAssignment) addMembers(members []jobMember, tags []string) {
 	processes := map[string]int{}
 	zones := map[string]int{}
@@ -69,6 +71,7 @@ func (a *taskAssignment) addMembers(members []jobMember, tags []string) {
 			zone, _ := numbered(zones, zoneOf(p, tags))
 			a.Zones = append(a.Zones, zone)
 		}
+		// A changelog offset shows that the member has some of the task's state on disk.
 		for _, o := range members[i].offsets {
 			if index, ok := a.index(o.SubtopologyID, o.Partition); ok {
 				a.Cached[index] = append(a.Cached[index], int32(i))
@@ -97,7 +100,8 @@ func (a *taskAssignment) recordHolder(member int32, tasks partition.Set) {
 	}
 }
 
-// collect converts the assignor's result to a target for each member.
+// collect converts the assignor's result to a target for each member. The tasks of subtopology i have the indexes from a.first[i] up to
+// a.first[i+1]. In a target, a task is a partition of a pseudo-topic that represents the subtopology and the role.
 func (a *taskAssignment) collect(targets []partition.Set) {
 	for i := range a.topology.Subtopologies {
 		id := a.topology.Subtopologies[i].SubtopologyID

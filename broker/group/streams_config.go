@@ -115,6 +115,7 @@ func (s *streamsGroup) configure(config map[string]string) {
 	before := s.settings
 	s.settings = s.group.term.config.Streams.settings(config)
 	s.group.timing = s.settings.timing
+	// The initial rebalance delay is running, and its length may have changed.
 	if s.delayed {
 		s.group.scheduleCheck(s.delayEnd())
 	}
@@ -137,7 +138,7 @@ func (c *StreamsConfig) Check(config map[string]string) error {
 		if err := ops.CheckGroupConfig(key, config[key]); err != nil {
 			return err
 		}
-		values[key], _ = strconv.ParseInt(config[key], 10, 64) // checked above, if it is a number
+		values[key], _ = strconv.ParseInt(config[key], 10, 64) // checked above for a numeric key
 		if isNumber && (values[key] < bounds.low || values[key] > bounds.high) {
 			return fmt.Errorf("%s: %.100q must be %d to %d", key, config[key], bounds.low, bounds.high)
 		}

@@ -26,6 +26,7 @@ func (c *Coordinator) DescribeStreams(ctx context.Context, ids []string) []kmsg.
 		d.ErrorCode = s.code
 		d.ErrorMessage = s.message
 		if s.code == 0 {
+			// s.streams fills in the response from a copy of the group, outside the lock.
 			s.streams(&d)
 		}
 		groups[i] = d
@@ -33,7 +34,7 @@ func (c *Coordinator) DescribeStreams(ctx context.Context, ids []string) []kmsg.
 	return groups
 }
 
-// describe copies the group, and returns a function that fills in the response. That function can run outside the lock.
+// describe copies the group, and returns a function that fills in the response. The function can run outside the lock.
 func (s *streamsGroup) describe() func(*describedStreamsGroup) {
 	head := describedStreamsGroup{State: string(s.reportedState()), Epoch: s.epoch, AssignmentEpoch: s.targeting.epoch}
 	members := s.copyMembers()

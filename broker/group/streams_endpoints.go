@@ -17,11 +17,11 @@ type (
 	standbyPartitions  = kmsg.StreamsGroupHeartbeatResponsePartitionsByUserEndpointStandbyPartition
 )
 
-// endpointTable holds the endpoints of a group's members. The table is not stored. Its epoch restarts with each coordinator, so a new
-// coordinator sends the table to every member once.
+// endpointTable holds the endpoints of a group's members. The table is not stored. The table's epoch restarts with each coordinator, so a
+// new coordinator sends the table to every member once.
 type endpointTable struct {
 	epoch int32
-	// all is immutable, because responses share it. It is nil until a response needs it.
+	// all is shared by responses, and so is immutable. The list is nil until a response needs it.
 	all      []endpointPartitions
 	byMember map[*consumerMember]endpointPartitions
 }
@@ -36,7 +36,8 @@ func (s *streamsGroup) endpointChanged(m *consumerMember, before *streamsProfile
 	}
 }
 
-// addEndpoints adds the endpoint table to a response, unless the member already has the current table.
+// addEndpoints adds the endpoint table to a response, unless the member already has the current table. The table lists the members'
+// endpoints for interactive queries, with the partitions that their tasks read.
 func (s *streamsGroup) addEndpoints(response *streamsResponse, m *consumerMember, r *streamsRequest) {
 	e := &s.endpoints
 	if s.layout == nil { // the partitions of the tasks are not known yet, so the member keeps its table
@@ -48,7 +49,7 @@ func (s *streamsGroup) addEndpoints(response *streamsResponse, m *consumerMember
 		s.buildEndpoints()
 	}
 	// An equal epoch does not prove that the member has the table: the epoch may come from an earlier coordinator, or be the client's
-	// initial value. A member lists its tasks when it joins, and after a lost response.
+	// initial value. A member lists its tasks in a join, and after a lost response.
 	mayNeedTable := !m.knowsEndpoints || r.ActiveTasks != nil
 	if r.EndpointInformationEpoch != e.epoch || (mayNeedTable && len(e.all) > 0) {
 		response.PartitionsByUserEndpoint = e.all
@@ -56,8 +57,8 @@ func (s *streamsGroup) addEndpoints(response *streamsResponse, m *consumerMember
 	m.knowsEndpoints = true
 }
 
-// buildEndpoints rebuilds the table of the members' endpoints for interactive queries. It merges the threads of an instance into one entry,
-// because Kafka Streams 4.2 keeps only the last entry for an endpoint.
+// buildEndpoints rebuilds the table of the members' endpoints for interactive queries. The threads of an instance are merged into one
+// entry, because Kafka Streams 4.2 keeps only the last entry for an endpoint.
 func (s *streamsGroup) buildEndpoints() {
 	e := &s.endpoints
 	e.all = []endpointPartitions{}
@@ -99,8 +100,8 @@ func (s *streamsGroup) endpointOf(m *consumerMember) endpointPartitions {
 	return e
 }
 
-// inputsOf returns the partitions that tasks read. A subtopology has as many tasks as its largest input topic has partitions, so its last
-// tasks read nothing from a topic with fewer partitions.
+// inputsOf returns the partitions that tasks read. A subtopology has as many tasks as its largest input topic has partitions, so the last
+// tasks read nothing from a topic with fewer partitions. size returns a topic's partition count.
 func inputsOf(t *topology.Topology, tasks []kmsg.TaskIDs, size func(topic string) int32) (inputs []TopicPartitions) {
 	for _, ids := range tasks {
 		i, ok := t.Index(ids.SubtopologyID)

@@ -16,7 +16,7 @@ import (
 type streamsResponse = kmsg.StreamsGroupHeartbeatResponse
 
 // StreamsHeartbeat responds to a StreamsGroupHeartbeat, once the state that the response reports is stored. If the group's internal topics
-// are missing, it calls create to create them.
+// are missing, create is called.
 func (c *Coordinator) StreamsHeartbeat(
 	ctx context.Context, client Client, r *kmsg.StreamsGroupHeartbeatRequest, create TopicCreator,
 ) *kmsg.StreamsGroupHeartbeatResponse {
@@ -34,7 +34,7 @@ func (c *Coordinator) StreamsHeartbeat(
 	return response
 }
 
-// streamsHeartbeat validates a StreamsGroupHeartbeat, and passes it to its group. A join may wait for the member's first target.
+// streamsHeartbeat validates a StreamsGroupHeartbeat, and passes the request to the group. A join may wait for the member's first target.
 func (c *Coordinator) streamsHeartbeat(ctx context.Context, client Client, r *kmsg.StreamsGroupHeartbeatRequest) heartbeatResult {
 	if !c.ServesStreamsType() {
 		const message = "group.protocol=streams requires feature level 11; run cpnode cluster upgrade"
@@ -51,8 +51,8 @@ func (c *Coordinator) streamsHeartbeat(ctx context.Context, client Client, r *km
 	return result
 }
 
-// streamsHeartbeat handles a StreamsGroupHeartbeat. For the first member, it checks the limits on memory and size, and converts an empty
-// classic group to a streams group.
+// streamsHeartbeat handles a StreamsGroupHeartbeat. For the first member, the limits on memory and size are checked, and an empty classic
+// group is converted to a streams group.
 func (g *group) streamsHeartbeat(b *heartbeatRequest, reply chan<- heartbeatResult) {
 	var rejection *consumerResponse
 	switch {
@@ -89,13 +89,14 @@ func (s *streamsGroup) check(m *consumerMember, b *heartbeatRequest) *consumerRe
 	return nil
 }
 
-// updateState applies the group-wide parts of an accepted request: the topology and a shutdown request. It runs before a new member is
-// added.
+// updateState applies the group-wide parts of an accepted request: the topology and a shutdown request. The call comes before a new member
+// is added.
 func (s *streamsGroup) updateState(r *streamsRequest) {
 	before := s.streamsState
 	if s.topology == nil {
 		s.setTopology(r.topology)
 	}
+	// shutdownBy is the member that requested the shutdown. A join after all members have left is a restart, which ends the request.
 	if s.shutdownBy != "" && r.MemberEpoch == joinEpoch && s.hasStopped() {
 		s.shutdownBy = ""
 	}
@@ -123,7 +124,8 @@ func (s *streamsGroup) hasStopped() bool {
 	return true
 }
 
-// recordOffsets remembers the task offsets of a request. The offsets are only hints, so they are discarded when memory is low.
+// recordOffsets remembers the task offsets of a request: how much of each task's changelog the member has on disk (reached), and where each
+// changelog ends. A null list is unchanged. The offsets are only hints for the assignor, so they are discarded when memory is low.
 func (s *streamsGroup) recordOffsets(m *consumerMember, r *streamsRequest) {
 	if r.TaskOffsets == nil && r.TaskEndOffsets == nil {
 		return
@@ -149,7 +151,8 @@ func (s *streamsGroup) recordOffsets(m *consumerMember, r *streamsRequest) {
 // before the request.
 func (s *streamsGroup) finishHeartbeat(m *consumerMember, before *memberRow, r *streamsRequest, common *consumerResponse) *streamsResponse {
 	s.recordOffsets(m, r)
-	// This runs for every heartbeat, so the tasks are compared only if the response carries them, as it does after every change.
+	// This runs for every heartbeat, so the tasks are compared only if the response carries them, as after every change. New tasks or a new
+	// endpoint invalidate the table of endpoints for interactive queries.
 	hasOtherTasks := common.Assignment != nil && !m.Assigned.Equal(before.Assigned)
 	if before.Streams == nil || !m.Streams.sameEndpoint(before.Streams) || hasOtherTasks {
 		s.endpointChanged(m, before.Streams)
@@ -171,7 +174,8 @@ func (s *streamsGroup) finishHeartbeat(m *consumerMember, before *memberRow, r *
 }
 
 // heartbeatInterval extends the short interval of a member that waits for tasks, up to the earliest time at which the member can get tasks.
-// Kafka Streams logs a warning for each response with a status, so earlier heartbeats would only fill its log.
+// Kafka Streams logs a warning for each response with a status, so earlier heartbeats would only fill the log. The next target comes after
+// the initial rebalance delay (s.delayed), or after the assignment interval (notBefore).
 func (s *streamsGroup) heartbeatInterval(requested time.Duration) time.Duration {
 	usual := s.group.timing.HeartbeatInterval
 	var nextTarget time.Time
@@ -188,8 +192,8 @@ func (s *streamsGroup) heartbeatInterval(requested time.Duration) time.Duration 
 	return min(max(nextTarget.Sub(s.group.term.now())+fastHeartbeatInterval, requested), usual)
 }
 
-// statuses returns the statuses for a member's response, such as why the member has no tasks, or that it should shut down. The list is
-// never nil, which would mean "unchanged".
+// statuses returns the statuses for a member's response, such as why the member has no tasks, or that the application should shut down. The
+// list is never nil, which would mean "unchanged".
 func (s *streamsGroup) statuses(m *consumerMember, version int16) []topology.Problem {
 	all := []topology.Problem{}
 	add := func(code topology.Status, format string, args ...any) {
@@ -236,8 +240,8 @@ func (s *streamsGroup) delayFirstTarget() {
 	}
 }
 
-// delayEnd returns the end of the initial rebalance delay. It uses the current group config, which may have been read or changed since the
-// delay began.
+// delayEnd returns the end of the initial rebalance delay. The result follows the current group config, which may have been read or changed
+// since the delay began.
 func (s *streamsGroup) delayEnd() time.Time { return s.delayedSince.Add(s.settings.initialDelay) }
 
 // endDelay schedules the first target once the initial rebalance delay has passed.

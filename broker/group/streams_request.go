@@ -20,8 +20,8 @@ type streamsRequest struct {
 	tags     []string           // as in streamsProfile; nil if the request has none
 }
 
-// newStreamsHeartbeatRequest validates a StreamsGroupHeartbeat, and converts it to the heartbeat of a consumer that has no subscription and
-// lists tasks instead of partitions.
+// newStreamsHeartbeatRequest validates a StreamsGroupHeartbeat, and converts the request to the heartbeat of a consumer that has no
+// subscription and lists tasks instead of partitions.
 func (c *Coordinator) newStreamsHeartbeatRequest(
 	ctx context.Context, client Client, r *kmsg.StreamsGroupHeartbeatRequest,
 ) (*heartbeatRequest, *consumerResponse) {
@@ -55,7 +55,7 @@ func (c *Coordinator) newStreamsHeartbeatRequest(
 	return b, nil
 }
 
-// checkStreamsHeartbeat validates the streams-specific fields. It returns a description of the problem, or "".
+// checkStreamsHeartbeat validates the streams-specific fields. The result describes the problem, or is "".
 func checkStreamsHeartbeat(r *kmsg.StreamsGroupHeartbeatRequest) (problem string) {
 	joins := r.MemberEpoch == joinEpoch
 	lists := r.ActiveTasks != nil
@@ -73,8 +73,7 @@ func checkStreamsHeartbeat(r *kmsg.StreamsGroupHeartbeatRequest) (problem string
 	return ""
 }
 
-// StreamsTopics returns the topics in a heartbeat's topology, if the heartbeat has one. It also returns an error if a topic name is invalid
-// or reserved.
+// StreamsTopics returns the topics in a heartbeat's topology, if any. The error is non-nil if a topic name is invalid or reserved.
 func StreamsTopics(r *kmsg.StreamsGroupHeartbeatRequest) ([]string, error) {
 	if r.Topology == nil {
 		return nil, nil
@@ -83,7 +82,7 @@ func StreamsTopics(r *kmsg.StreamsGroupHeartbeatRequest) ([]string, error) {
 	return topics, topology.CheckNames(topics)
 }
 
-// streamsProfile holds the fields that only a member of a streams group has. It is stored as an array of these fields.
+// streamsProfile holds the fields that only a member of a streams group has. The stored form is an array of these fields.
 type streamsProfile struct {
 	TopologyEpoch int32
 	// Process is the same for the threads of one instance of the application.

@@ -14,7 +14,7 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// streamsLayout extends a layout with what the coordinator knows about the topics. It is immutable.
+// streamsLayout extends a layout with what the coordinator knows about the topics, and is immutable.
 type streamsLayout struct {
 	*topology.Layout
 	// readers maps the id of each input topic to the pseudo-topic id of the active tasks that read the topic (see package task).
@@ -43,7 +43,7 @@ func (c *consumerGroup) newStreamsJob() *streamsJob {
 	return &streamsJob{topology: s.topology, settings: s.settings, delayed: s.delayed}
 }
 
-// runStreams computes the layout, and assigns its tasks. If the layout has a problem, no tasks are assigned, so the members revoke all
+// runStreams computes the layout, and assigns the tasks. If the layout has a problem, no tasks are assigned, so the members revoke all
 // their tasks.
 func (j *targetJob) runStreams(ctx context.Context, c *Coordinator) error {
 	s := j.streams
@@ -54,6 +54,7 @@ func (j *targetJob) runStreams(ctx context.Context, c *Coordinator) error {
 	if err != nil {
 		return err
 	}
+	// Topics that are being migrated from another cluster are withheld until the group has moved here.
 	j.withheld = !j.mayUseTopics(ctx, c.config.Migrations)
 	s.layout = &streamsLayout{Layout: layout, readers: map[store.TopicID]store.TopicID{}, withheld: j.withheld}
 	// j.topics becomes a hash of the settings and topics that the target depends on. The hash is never 0, which means "no target yet".
@@ -65,10 +66,12 @@ func (j *targetJob) runStreams(ctx context.Context, c *Coordinator) error {
 		}
 		identity = fmt.Appendln(identity, e.ID, e.Partitions)
 		if i, isRead := s.topology.Reader(name); isRead {
+			// readers maps an input topic to the pseudo-topic of the active tasks that read the topic, for checking offset commits.
 			s.layout.readers[e.ID] = task.Topic(s.topology.Subtopologies[i].SubtopologyID, task.Active).ID
 		}
 	}
 	j.topics = xxh3.Hash(identity) | 1
+	// No tasks are assigned during the initial rebalance delay, or while the last target is still valid.
 	if !s.delayed && !j.unchanged() {
 		j.assignTasks(c.maxStateBytes() - c.maxProfileBytes())
 	}
@@ -125,8 +128,8 @@ func (j *targetJob) losesTasks(layout *topology.Layout) bool {
 	return false
 }
 
-// mayUseTopics reports whether the group may use its topics that are being migrated. It calls Migrations only before the group gets its
-// first tasks. A task needs all its topics, so the topics are withheld together.
+// mayUseTopics reports whether the group may use its topics that are being migrated from another cluster. Migrations is consulted only
+// before the group gets its first tasks. A task needs all its topics, so the topics are withheld together.
 func (j *targetJob) mayUseTopics(ctx context.Context, migrations Migrations) bool {
 	migrating := maps.Clone(j.streams.found)
 	maps.DeleteFunc(migrating, func(_ string, e catalog.Entry) bool { return !e.Migrating })
@@ -138,7 +141,8 @@ func (j *targetJob) mayUseTopics(ctx context.Context, migrations Migrations) boo
 	return migrations.MayAssign(ctx, j.group, false, slices.Sorted(maps.Keys(migrating)))
 }
 
-// setLayout installs the layout that a job has computed, and invalidates the endpoint table if partition counts have changed.
+// setLayout installs the layout that a job has computed, and invalidates the table of endpoints for interactive queries if partition counts
+// have changed.
 func (s *streamsGroup) setLayout(layout *streamsLayout) {
 	if s.layout == nil || !maps.Equal(s.layout.Partitions, layout.Partitions) {
 		// The same tasks may read other partitions now.

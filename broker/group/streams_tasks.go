@@ -23,7 +23,7 @@ func hostedBy(m *consumerMember, p partition.Partition) hostedTask {
 	return hostedTask{m.Streams.Process, task.In(task.Active, p)}
 }
 
-// countTask records that a member holds a task (by = 1), or no longer holds it (by = -1).
+// countTask records that a member holds a task (by = 1), or has released the task (by = -1).
 func (s *streamsGroup) countTask(m *consumerMember, p partition.Partition, by int) {
 	key := hostedBy(m, p)
 	if s.hosted[key] += by; s.hosted[key] == 0 {
@@ -31,7 +31,9 @@ func (s *streamsGroup) countTask(m *consumerMember, p partition.Partition, by in
 	}
 }
 
-// isFree reports whether a member may take a task. The member's own standby of that task is no obstacle, because it is promoted.
+// isFree reports whether a member may take a task. The task must have no owner, and no member of the same process may hold the task in any
+// role (s.hosted), because the threads of a process share the state directory. The exception is the member's own standby, which is
+// promoted.
 func (s *streamsGroup) isFree(m *consumerMember, p partition.Partition) bool {
 	others := s.hosted[hostedBy(m, p)]
 	if _, promotes := m.Assigned.Find(task.In(task.Standby, p)); promotes {
@@ -48,7 +50,7 @@ func (s *streamsGroup) dropPromoted(m *consumerMember, granted partition.Set) {
 	s.free(m, promoted)
 }
 
-// unheld returns the given tasks or partitions that the member does not hold. A standby task counts as held if it has been promoted.
+// unheld returns the given tasks or partitions that the member does not hold. A standby task that has been promoted counts as held.
 func (m *consumerMember) unheld(tasks partition.Set) partition.Set {
 	held := m.held()
 	_, _, others := partition.Diff(held, tasks)
@@ -61,6 +63,7 @@ func (m *consumerMember) unheld(tasks partition.Set) partition.Set {
 // checkListed rejects a heartbeat that reports a task which is not in the topology. Tasks that the member holds are not checked, because
 // their topics may have been replaced by topics with fewer partitions.
 func (s *streamsGroup) checkListed(m *consumerMember, listed partition.Set) *consumerResponse {
+	// The task counts are unknown, or the member runs an older topology.
 	if s.layout == nil || s.layout.Problem != nil || m.Streams.TopologyEpoch != s.topology.Epoch {
 		return nil
 	}
@@ -76,9 +79,10 @@ func (s *streamsGroup) checkListed(m *consumerMember, listed partition.Set) *con
 	return nil
 }
 
-// checkCommit validates a commit as in a consumer group, with each partition mapped to the active task that reads it.
+// checkCommit validates a commit as in a consumer group, with each partition mapped to the active task that reads the partition
+// (layout.readers).
 func (s *streamsGroup) checkCommit(m *consumerMember, r *Commit) int16 {
-	// A group that has just been loaded does not know its topic ids yet, so it can only accept the latest epoch, during which no task has
+	// A group that has just been loaded does not know the topic ids yet, and so can only accept the latest epoch, during which no task has
 	// moved.
 	if s.layout == nil && r.Generation < s.epoch {
 		return kerr.CoordinatorLoadInProgress.Code

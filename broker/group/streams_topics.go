@@ -11,8 +11,8 @@ import (
 )
 
 // TopicCreator creates the repartition and changelog topics of a streams group, with the permissions of the client whose heartbeat is being
-// served. It must not modify the topics slice. It returns "" if all topics exist afterwards, and otherwise an error message for that
-// client.
+// served. The function must not modify the topics slice. The result is "" if all topics exist afterwards, and otherwise an error message
+// for the client.
 type TopicCreator func(ctx context.Context, topics []kmsg.TopicInfo) (problem string)
 
 // creationRetryInterval is the pause after an attempt to create a group's internal topics.
@@ -25,8 +25,8 @@ type topicCreation struct {
 	problem   string // the error message of the last attempt
 }
 
-// createMissingTopics creates the internal topics if a response reports them as missing. If the creation has failed, it appends the reason
-// to the response's status.
+// createMissingTopics creates the internal topics if a response reports them as missing. Only one heartbeat at a time gets the missing
+// topics from beginCreation. If the creation has failed, the reason is appended to the response's status.
 func (c *Coordinator) createMissingTopics(ctx context.Context, id string, response *streamsResponse, create TopicCreator) {
 	i := slices.IndexFunc(response.Status, func(p topology.Problem) bool { return p.StatusCode == topology.MissingInternalTopics })
 	t := c.current()
@@ -48,8 +48,9 @@ func (c *Coordinator) createMissingTopics(ctx context.Context, id string, respon
 	}
 }
 
-// beginCreation returns the topics that the caller must create. If the caller may not create topics now, for example because another
-// attempt is running or has just ended, it returns the problem of the last attempt instead.
+// beginCreation returns the missing internal topics of a streams group, which the caller must create. If the caller may not create topics
+// now, for example because another attempt is running or has just ended, or because the topics are withheld during a migration, the result
+// is the problem of the last attempt instead.
 func (t *term) beginCreation(id string) (s *streamsGroup, missing []kmsg.TopicInfo, problem string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

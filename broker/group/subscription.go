@@ -28,8 +28,8 @@ type Subscription struct {
 	patterns map[string]*pattern
 }
 
-// ReadSubscription reads a group's subscription from the control plane, without the coordinator. It returns nil if the group may read any
-// topic, because the group has no members, is rebalancing, or has members that cannot be decoded.
+// ReadSubscription reads a group's subscription from the control plane, without the coordinator. The result is nil if the group may read
+// any topic, because the group has no members, is rebalancing, or has members that cannot be decoded.
 func ReadSubscription(ctx context.Context, plane SubscriptionPlane, id string) (*Subscription, error) {
 	described, err := plane.DescribeGroups(ctx, &ops.DescribeGroupsRequest{GroupIDs: []string{id}})
 	if err != nil {
@@ -53,8 +53,8 @@ func ReadSubscription(ctx context.Context, plane SubscriptionPlane, id string) (
 	return s, nil
 }
 
-// addClassic adds the topics that the members in a classic group's stored state subscribe to. It returns false if the topics are unknown,
-// because the group is rebalancing, or the members' metadata is missing or cannot be decoded.
+// addClassic adds the topics that the members in a classic group's stored state subscribe to. The result is false if the topics are
+// unknown, because the group is rebalancing, or the members' metadata is missing or cannot be decoded.
 func (s *Subscription) addClassic(state []byte) (known bool) {
 	g, err := decodeState(state)
 	if err != nil || g.Rebalancing || g.Outline {
@@ -89,7 +89,7 @@ func (s *Subscription) addConsumers(ctx context.Context, plane SubscriptionPlane
 	}
 }
 
-// addConsumer adds the topics and the regular expression of one stored member. It returns false if the row cannot be decoded, or the
+// addConsumer adds the topics and the regular expression of one stored member. The result is false if the row cannot be decoded, or the
 // expression cannot be compiled.
 func (s *Subscription) addConsumer(ctx context.Context, stored ops.GroupMember) (known bool) {
 	row, err := decodeRow(stored.MemberID, stored.State)
@@ -106,7 +106,7 @@ func (s *Subscription) add(topics []string) {
 	}
 }
 
-// Has reports whether a member subscribes to the topic, by name or by regular expression. It fails only if ctx ends.
+// Has reports whether a member subscribes to the topic, by name or by regular expression. The error is non-nil only if ctx ends.
 func (s *Subscription) Has(ctx context.Context, topic string) (bool, error) {
 	if s.topics[topic] {
 		return true, nil

@@ -54,15 +54,15 @@ func (g *group) sync(r *kmsg.SyncGroupRequest, reply chan *kmsg.SyncGroupRespons
 		reply <- g.syncResponse(m)
 		return
 	}
-	g.respondToSync(m, syncError(kerr.RebalanceInProgress.Code)) // an earlier request, which its client has abandoned
+	g.respondToSync(m, syncError(kerr.RebalanceInProgress.Code)) // an earlier request, which the client has abandoned
 	m.sync = reply
 	if m.id == g.leader && !g.assigned {
 		g.assign(r.GroupAssignment)
 	}
 }
 
-// assign stores the leader's assignment, and then sends it to the members. Earlier commits complete first, so that the new owner of a
-// partition sees the last committed offset.
+// assign stores the leader's assignment, and then responds to the members' SyncGroup requests. Earlier commits complete first, so that the
+// new owner of a partition sees the last committed offset.
 func (g *group) assign(assignments []kmsg.SyncGroupRequestGroupAssignment) {
 	size := 0
 	for _, a := range assignments {
@@ -117,8 +117,7 @@ func (g *group) stabilize() {
 	}
 }
 
-// completeSync responds to a member's parked SyncGroup. It renews the session, because the member could not send heartbeats while it
-// waited.
+// completeSync responds to a member's parked SyncGroup. The session is renewed, because the member could not send heartbeats while waiting.
 func (g *group) completeSync(m *member, a *kmsg.SyncGroupResponse) {
 	if m.sync != nil {
 		g.renewSession(m)

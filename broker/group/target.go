@@ -21,13 +21,14 @@ const (
 // targeting tracks the target assignment of a consumer-type group.
 type targeting struct {
 	epoch int32 // the group epoch for which the last target was computed
-	// topics is a hash of the topics from which the last target was computed. It is zero after a load, because targets are not stored.
+	// topics is a hash of the topics from which the last target was computed. The hash is zero after a load, because targets are not
+	// stored.
 	topics     uint64
 	partitions int // the number of partitions in the last target
 
 	wanted    bool // an input may have changed since the last computation started
 	running   bool
-	computed  chan struct{} // closed when the running computation, or else the next one, ends; nil until needed
+	computed  chan struct{} // closed when the running computation, or else the next, ends; nil until needed
 	notBefore time.Time
 }
 
@@ -37,7 +38,7 @@ func (c *consumerGroup) retarget() {
 	c.beginTarget()
 }
 
-// maxShareJoinWait is how soon a target must be due for a new member of a share group to wait for the target. It equals the default
+// maxShareJoinWait is how soon a target must be due for a new member of a share group to wait for the target. The value equals the default
 // assignment interval.
 const maxShareJoinWait = time.Second
 
@@ -56,7 +57,8 @@ func (c *consumerGroup) nextTarget() <-chan struct{} {
 	return t.computed
 }
 
-// beginTarget starts the target computation in the background if it is wanted and due.
+// beginTarget starts the target computation in the background if an input has changed (wanted), no computation is running, and the
+// assignment interval has passed (notBefore). An empty group needs no computation.
 func (c *consumerGroup) beginTarget() {
 	now := c.group.term.now()
 	t := &c.targeting
@@ -78,8 +80,8 @@ func (c *consumerGroup) beginTarget() {
 	c.group.term.running.Go(c.computeTarget)
 }
 
-// computeTarget runs a targetJob outside the lock, and installs the result. It schedules a retry if the job fails, or if the target would
-// exceed maxTermPartitions.
+// computeTarget runs a targetJob outside the lock, and installs the result. A retry is scheduled if the job fails, or if the targets of all
+// groups would exceed maxTermPartitions.
 func (c *consumerGroup) computeTarget() {
 	t := c.group.term
 	t.mu.Lock()
@@ -89,6 +91,7 @@ func (c *consumerGroup) computeTarget() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	c.targeting.running = false
+	// Wake the joins that wait for this target.
 	if c.targeting.computed != nil {
 		close(c.targeting.computed)
 		c.targeting.computed = nil
@@ -128,7 +131,8 @@ func (c *consumerGroup) computeTarget() {
 // partitions returns the number of partitions that the group keeps in memory. A group that was just loaded has owners, but no target.
 func (c *consumerGroup) partitions() int { return max(c.targeting.partitions, len(c.owners)) }
 
-// hasCapacity reports whether a target with this many partitions is allowed under maxTermPartitions.
+// hasCapacity reports whether a target with this many partitions is allowed under maxTermPartitions, the limit for all groups of this
+// broker together. A small growth is always allowed, so that ordinary groups keep working.
 func (c *consumerGroup) hasCapacity(partitions int) bool {
 	total := partitions - c.partitions()
 	if total <= smallGrowthPartitions {
@@ -152,7 +156,8 @@ func (c *consumerGroup) newJob() *targetJob {
 }
 
 // install makes a job's result the group's target. If the group epoch is unchanged since the last target, then the topics have changed, and
-// install starts a new epoch. For the first target after a load, it does so only if the target differs from the assignments.
+// install starts a new epoch. For the first target after a load (j.before.topics is 0), a new epoch starts only if the target differs from
+// the assignments. j.before describes the last target.
 func (c *consumerGroup) install(j *targetJob) {
 	if j.epoch == j.before.epoch && (j.before.topics != 0 || j.moves()) {
 		if c.epoch != j.epoch {
@@ -164,6 +169,7 @@ func (c *consumerGroup) install(j *targetJob) {
 	}
 	for i := range j.members {
 		each := &j.members[i]
+		// Skip members that have left or changed their subscription while the job ran.
 		if m := each.member; c.members[m.ID] == m && m.sameSubscription(&each.row.profile) {
 			m.target = each.target
 			m.hasTarget = true

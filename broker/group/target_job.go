@@ -28,12 +28,14 @@ func (j *targetJob) run(ctx context.Context, c *Coordinator) error {
 	if j.streams != nil {
 		return j.runStreams(ctx, c)
 	}
+	// confirm reads from the control plane the topics that members hold but the catalog does not have yet.
 	r := &resolver{Coordinator: c, matches: map[*pattern][]catalog.Entry{}}
 	if err := r.confirm(ctx, j.members); err != nil {
 		return err
 	}
 	var subscriptions [][]catalog.Entry
 	g := &assignor.Group{}
+	// Members with the same subscription share an index into subscriptions. g.Members holds each member's index.
 	known := map[subscriptionKey]int{}
 	for i := range j.members {
 		m := &j.members[i]
@@ -48,13 +50,16 @@ func (j *targetJob) run(ctx context.Context, c *Coordinator) error {
 		}
 		g.Members = append(g.Members, known[key])
 	}
+	// Omit the topics that are being migrated from another cluster and that the group may not read yet.
 	j.withhold(ctx, c.config.Migrations, subscriptions)
 	topics := j.index(g, subscriptions)
+	// Neither the group epoch nor the topics have changed, so the last target is still valid.
 	if j.unchanged() {
 		return nil
 	}
 	j.assign(g, topics, c.maxStateBytes()-c.maxProfileBytes())
 	if j.share != nil {
+		// Each partition of a share group needs a row before being assigned.
 		return j.share.createRows(ctx, c, topics)
 	}
 	return nil
@@ -78,8 +83,8 @@ func keyOf(p *profile) subscriptionKey {
 	return subscriptionKey{h.Sum128(), p.Regex, p.Viewer}
 }
 
-// index returns the subscribed topics sorted by id, which gives each topic its index. It fills in g.Subscriptions, and sets j.topics to a
-// hash of each member's topics and their partition counts, by which the next job detects changes.
+// index returns the subscribed topics sorted by id, which gives each topic its index. index also fills in g.Subscriptions, and sets
+// j.topics to a hash of each member's topics and their partition counts, by which the next job detects changes.
 func (j *targetJob) index(g *assignor.Group, subscriptions [][]catalog.Entry) []catalog.Entry {
 	byID := map[store.TopicID]catalog.Entry{}
 	for _, entries := range subscriptions {
@@ -116,7 +121,7 @@ func indexOf(topics []catalog.Entry, id store.TopicID) (int, bool) {
 	return slices.BinarySearchFunc(topics, id, func(e catalog.Entry, id store.TopicID) int { return bytes.Compare(e.ID[:], id[:]) })
 }
 
-// assign runs the assignor, and sets the members' new targets. Each target may take up to maxBytes in its member's row.
+// assign runs the assignor, and sets the members' new targets. Each target may take up to maxBytes in the member's row.
 func (j *targetJob) assign(g *assignor.Group, topics []catalog.Entry, maxBytes int) {
 	for _, t := range topics {
 		g.Owners = append(g.Owners, slices.Repeat([]int32{assignor.Nobody}, int(t.Partitions)))
@@ -143,6 +148,7 @@ func (j *targetJob) assign(g *assignor.Group, topics []catalog.Entry, maxBytes i
 		}
 	}
 	if j.share != nil {
+		// In a share group, a member that got no partition shares a partition with another member.
 		j.repeat(g, topics, targets)
 	}
 	j.setTargets(targets, maxBytes)

@@ -62,6 +62,7 @@ func (g *group) scheduleCheck(at time.Time) {
 		return
 	}
 	if g.timer.index == 0 {
+		// The group's timer is now the earliest, so runTimers must reset its clock.
 		wake.One(t.deadlineChanged)
 	}
 }
@@ -127,7 +128,8 @@ func (g *group) nextDeadline() time.Time {
 	return next
 }
 
-// expire handles the group's deadlines that have passed.
+// expire handles the group's deadlines that have passed: pending member ids, member sessions, the join and sync phases of a rebalance, the
+// next write of the members' silence, and the idle timeout of an empty group.
 func (g *group) expire(now time.Time) {
 	for id, until := range g.pending {
 		if !until.After(now) {

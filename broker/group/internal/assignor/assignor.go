@@ -3,6 +3,9 @@
 // nothing.
 //
 //   - A pool is a set of topics with the same subscribers.
+//   - A process is an instance of a streams application, whose threads are members.
+//   - In Sticky, a member's share is the number of active tasks that the member should have. Its surplus is the number of tasks above the
+//     share.
 //   - A member's load is the number of its tasks. A copy of a task is its active task or one of its standby tasks.
 package assignor
 

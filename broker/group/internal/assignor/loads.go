@@ -13,8 +13,9 @@ type loads struct {
 	place []int   // each member's position in order
 }
 
-// newLoads counts the tasks of each member in owners. Members with equal loads are interleaved by process, so that a small number of tasks
-// does not all go to the threads of one process.
+// newLoads counts the tasks of each member, and sorts the members by load. owners holds the member of each task, and threads the members of
+// each process. Members with equal loads are interleaved by process, so that a small number of tasks does not all go to the threads of one
+// process.
 func newLoads(threads [][]int32, members int, owners []int32) *loads {
 	l := &loads{of: make([]int, members), place: make([]int, members)}
 	for _, m := range owners {
@@ -22,6 +23,7 @@ func newLoads(threads [][]int32, members int, owners []int32) *loads {
 			l.of[m]++
 		}
 	}
+	// turn is each member's position within its process, the busiest member first.
 	turn := make([]int, members)
 	for _, ofProcess := range threads {
 		busiestFirst := slices.Clone(ofProcess)
@@ -67,7 +69,8 @@ func (l *loads) moveTo(m int32, place int) {
 	l.place[m] = place
 }
 
-// lowest returns the allowed member with the lowest load, or Nobody if no allowed member has a load of at most limit.
+// lowest returns the allowed member with the lowest load, or Nobody if no allowed member has a load of at most limit. l.order is sorted by
+// load, and each run of equal loads is searched from the end.
 func (l *loads) lowest(limit int, allowed func(m int32) bool) int32 {
 	for start := 0; start < len(l.order) && l.of[l.order[start]] <= limit; {
 		end := l.end(l.of[l.order[start]])

@@ -13,14 +13,14 @@ type pool struct {
 	members []int32 // ascending
 }
 
-// pools groups the topics into pools, sorted by ascending number of subscribers. It also unassigns the partitions of topics without
-// subscribers.
+// pools groups the topics into pools, sorted by ascending number of subscribers. The partitions of topics without subscribers are
+// unassigned.
 func (g *Group) pools() (all []*pool) {
 	members := make([][]int32, len(g.Subscriptions))
 	for m, s := range g.Members {
 		members[s] = append(members[s], int32(m))
 	}
-	keys := make([][]byte, len(g.Owners)) // for each topic, the encoded indexes of the subscriptions that include it
+	keys := make([][]byte, len(g.Owners)) // for each topic, the encoded indexes of the subscriptions with the topic
 	for s, topics := range g.Subscriptions {
 		for i := 0; i < len(topics) && len(members[s]) > 0; i++ {
 			keys[topics[i]] = binary.BigEndian.AppendUint32(keys[topics[i]], uint32(s))

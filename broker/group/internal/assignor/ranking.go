@@ -1,12 +1,12 @@
 package assignor
 
-// ranking is a min-heap of indexes, ordered by rank and then by index. An element holds the rank in its upper 32 bits and the index in its
+// ranking is a min-heap of indexes, ordered by rank and then by index. An element holds the rank in the upper 32 bits and the index in the
 // lower 32 bits, so that a comparison is one instruction. With container/heap, comparing and swapping took most of an assignment's time.
 type ranking []int64
 
 const rankShift = 32
 
-// add appends an element. The caller must call order before it uses the heap.
+// add appends an element. The caller must call order before using the heap.
 func (r *ranking) add(rank, index int) { *r = append(*r, int64(rank)<<rankShift|int64(index)) }
 
 func (r *ranking) order() {
@@ -31,7 +31,7 @@ func (r *ranking) drop() {
 	r.sink(0)
 }
 
-// sink moves the element at position i down the heap until neither of its children is smaller.
+// sink moves the element at position i down the heap until neither child is smaller.
 func (r *ranking) sink(i int) {
 	all := *r
 	for child := 2*i + 1; child < len(all); i, child = child, 2*child+1 {

@@ -13,7 +13,7 @@ type Place struct {
 
 // Repeat runs after Uniform, for a share group with more members than partitions. For each member that got no partition although its topics
 // have some, Repeat returns a partition to share with the owner. before holds a partition that each member had previously, if any. The
-// member keeps that partition unless another partition has at least two fewer such extra members (sharers).
+// member keeps the previous partition unless another partition has at least two fewer such extra members (sharers).
 func Repeat(g *Group, before map[int]Place) map[int]Place {
 	repeated := map[int]Place{}
 	sharers := map[Place]int{}
@@ -67,8 +67,9 @@ func (g *Group) subscribes(member int, p Place) bool {
 	return subscribes && int(p.Number) < len(g.Owners[p.Topic])
 }
 
-// leastShared returns the partition with the fewest sharers among an idle member's topics. The search visits fewer partitions than there
-// are members: after Uniform, each of those partitions has an owner that owns no other partition.
+// leastShared returns the partition with the fewest sharers among the topics of a member that owns no partition. sharers counts the members
+// that share each partition with the owner. The search visits fewer partitions than there are members: after Uniform, each such partition
+// has an owner without any other partition.
 func (g *Group) leastShared(member int, sharers map[Place]int) (least Place, found bool) {
 	for _, topic := range g.Subscriptions[g.Members[member]] {
 		for n := range g.Owners[topic] {

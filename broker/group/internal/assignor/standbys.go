@@ -6,18 +6,19 @@ import (
 	"slices"
 )
 
-// standbyAssignment is the state of Sticky while it places standby tasks.
+// standbyAssignment is the state of Sticky while standby tasks are placed.
 type standbyAssignment struct {
 	*Application
 	loads *loads // counts active and standby tasks together
-	// domains holds each member's failure domain: its zone if there are enough zones, and otherwise its process. Each copy of a task is
+	// domains holds each member's failure domain: the zone if there are enough zones, and otherwise the process. Each copy of a task is
 	// placed in a different domain.
 	domains []int
 }
 
 // assignStandbys keeps the standby tasks that are still valid, adds the missing standby tasks, and balances the members' loads. before
-// holds the previous active member of each task, which is a good standby because it has the task's state.
+// holds the previous active member of each task, which has the task's state and so is a good standby.
 func assignStandbys(a *Application, before []int32, l *loads) {
+	// Each copy of a task goes to a different failure domain: a zone if there are enough zones, and otherwise a process.
 	s := &standbyAssignment{Application: a, loads: l, domains: a.Processes}
 	replicas := min(a.Replicas, distinct(a.Processes)-1)
 	if distinct(a.Zones) > replicas {
@@ -40,7 +41,7 @@ func assignStandbys(a *Application, before []int32, l *loads) {
 		}
 	}
 	// Shuffle the tasks. Active tasks were assigned in task order. If standbys were assigned in the same order, all standbys of one
-	// member's tasks would go to a single neighbor, which could not take over all those tasks when the member fails.
+	// member's tasks would go to a single neighbor, which could not take over all the tasks when the member fails.
 	slices.SortFunc(tasks, func(x, y int) int { return cmp.Compare(scramble(x), scramble(y)) })
 	for _, task := range tasks {
 		for len(a.Standbys[task]) < replicas {
@@ -65,7 +66,7 @@ func (s *standbyAssignment) add(task int, m int32) {
 	s.loads.add(m)
 }
 
-// balance moves each standby task to an allowed member with at least two fewer tasks, if any. It reports whether a task moved.
+// balance moves each standby task to an allowed member with at least two fewer tasks, if any. The result is true if a task moved.
 func (s *standbyAssignment) balance(tasks []int) (moved bool) {
 	for _, task := range tasks {
 		for i, from := range s.Standbys[task] {

@@ -25,22 +25,23 @@ type Application struct {
 	Standbys [][]int32
 }
 
-// Sticky assigns the tasks of a streams group. It balances the members to within one active task of each other, with the fewest moves. A
-// task that moves goes to a member that has the task's state, if such a member has capacity. A member loses stateful tasks only while it
-// has more than its share of them, or has no stateless tasks to lose. No process gets the same task twice.
+// Sticky assigns the tasks of a streams group. The members are balanced to within one active task of each other, with the fewest moves. A
+// task that moves goes to a member that has the task's state, if such a member has capacity. A member loses stateful tasks only while
+// holding more than a fair share of them, or if no stateless tasks are left to lose. No process gets the same task twice.
 func Sticky(a *Application) {
 	if len(a.Processes) == 0 {
 		return
 	}
 	before := slices.Clone(a.Active)
 	s := newActiveAssignment(a)
+	// First move tasks to members that have their state, then unassign the remaining surplus tasks, and then assign all unassigned tasks.
 	s.moveToState()
 	s.shed()
 	s.fill()
 	assignStandbys(a, before, s.loads)
 }
 
-// activeAssignment is the state of Sticky while it places active tasks.
+// activeAssignment is the state of Sticky while active tasks are placed.
 type activeAssignment struct {
 	*Application
 	loads   *loads
@@ -71,7 +72,7 @@ func newActiveAssignment(a *Application) *activeAssignment {
 	}
 	s.loads = newLoads(s.threads, members, a.Active)
 	s.shareState()
-	// Members with too many stateful tasks are the last to get a larger share, which could keep them from losing any of those tasks.
+	// Members with too many stateful tasks are the last to get a larger share, which could keep them from losing any stateful task.
 	byClaim := func(m, other int) int {
 		return cmp.Or(cmp.Compare(s.excessState(m), s.excessState(other)), cmp.Compare(s.stateful[other], s.stateful[m]))
 	}
@@ -138,8 +139,8 @@ func (s *activeAssignment) countState(task int, m int32, change int) {
 	}
 }
 
-// hasCapacity reports whether a member can take another active task. A member that has its even share can, as long as some of the remainder
-// of the division (spare) is left.
+// hasCapacity reports whether a member can take another active task. A member at the even share can, as long as some of the remainder of
+// the division (spare) is left.
 func (s *activeAssignment) hasCapacity(m int32) bool {
 	return s.loads.of[m] < s.share || (s.loads.of[m] == s.share && s.spare > 0)
 }
@@ -163,8 +164,8 @@ func (s *activeAssignment) move(task int, to int32) {
 	s.loads.add(to)
 }
 
-// moveToState moves unassigned tasks and surplus stateful tasks to members that have the task's state. It prefers another thread of the
-// owner's process, then standby members, whose state is current, and then members with cached state.
+// moveToState moves unassigned tasks and surplus stateful tasks to members that have the task's state. The order of preference is another
+// thread of the owner's process, then standby members, whose state is current, and then members with cached state.
 func (s *activeAssignment) moveToState() {
 	owners := make([][]int32, len(s.Active))
 	for task, m := range s.Active {
@@ -184,8 +185,8 @@ func (s *activeAssignment) moveToState() {
 	}
 }
 
-// nearest returns the least loaded of the given members that has capacity. If there is none, it considers the other threads of their
-// processes, and finally returns Nobody.
+// nearest returns the least loaded of the given members that has capacity. If there is none, the other threads of their processes are
+// considered, and the last resort is Nobody. A member has capacity if another task fits within its share.
 func (s *activeAssignment) nearest(members []int32) int32 {
 	best := int32(Nobody)
 	consider := func(candidates []int32) {
@@ -205,9 +206,9 @@ func (s *activeAssignment) nearest(members []int32) int32 {
 	return best
 }
 
-// shed unassigns each member's surplus tasks. It picks them at even intervals, so that the member keeps its share of every subtopology. As
-// in Kafka, the first member with a surplus starts at its last task, so that the tasks that a sole owner loses do not depend on the member
-// ids.
+// shed unassigns each member's surplus tasks. The tasks are picked at even intervals, so that the member keeps a part of every subtopology.
+// As in Kafka, the first member with a surplus starts at its last task, so that the tasks that a sole owner loses do not depend on the
+// member ids.
 func (s *activeAssignment) shed() {
 	held := make([][]int, len(s.Processes))
 	for task, m := range s.Active {
@@ -229,7 +230,7 @@ func (s *activeAssignment) shed() {
 	}
 }
 
-// shedSome unassigns count of the stateful tasks, or of the stateless tasks, in held. It picks them at even intervals, beginning at
+// shedSome unassigns count of the stateful tasks, or of the stateless tasks, in held. The tasks are picked at even intervals, beginning at
 // position start.
 func (s *activeAssignment) shedSome(held []int, stateful bool, count, start int) {
 	tasks := slices.DeleteFunc(slices.Clone(held), func(task int) bool { return s.Stateful[task] != stateful })
@@ -238,7 +239,7 @@ func (s *activeAssignment) shedSome(held []int, stateful bool, count, start int)
 	}
 }
 
-// fill assigns each unassigned task to a member with the lowest load. That member always has capacity, because the shares add up to the
+// fill assigns each unassigned task to a member with the lowest load. Such a member always has capacity, because the shares add up to the
 // number of tasks.
 func (s *activeAssignment) fill() {
 	for task, m := range s.Active {

@@ -14,6 +14,8 @@ func Uniform(g *Group) {
 		partitions += len(owners)
 	}
 	u := uniform{Group: g, counts: make([]int, len(g.Members)), partitions: make([]partition, 0, partitions)}
+	// For each pool, keep the valid current owners, assign the remaining partitions, and then level the counts. Here a share is the stack
+	// of partitions that one member owns in one pool.
 	pools := g.pools()
 	shares := make([][]share, len(pools))
 	for i, p := range pools {
@@ -53,7 +55,7 @@ type partition struct {
 const none = -1
 
 // keep builds a share (a stack of owned partitions) for each member of a pool from the current owners, and unassigns the partitions whose
-// owner no longer subscribes. It interleaves the topics, so that a member that loses partitions loses some of each topic.
+// owner no longer subscribes. The topics are interleaved, so that a member that loses partitions loses some of each topic.
 func (u *uniform) keep(p *pool) []share {
 	shares := make([]share, len(p.members))
 	for i, m := range p.members {
@@ -84,7 +86,7 @@ func (u *uniform) add(owner *int32) int32 {
 	return int32(len(u.partitions) - 1)
 }
 
-// give assigns partition n, an index into u.partitions, to the member of a share, and pushes it onto the share's stack.
+// give assigns partition n, an index into u.partitions, to the member of a share, and pushes the partition onto the share's stack.
 func (u *uniform) give(to *share, n int32) {
 	p := &u.partitions[n]
 	*p.owner = to.member
@@ -93,7 +95,7 @@ func (u *uniform) give(to *share, n int32) {
 	u.counts[to.member]++
 }
 
-// take pops the top partition from a share's stack, and returns its index into u.partitions.
+// take pops the top partition from a share's stack, and returns the index into u.partitions.
 func (u *uniform) take(from *share) (n int32) {
 	n = from.last
 	from.last = u.partitions[from.last].previous
@@ -101,7 +103,8 @@ func (u *uniform) take(from *share) (n int32) {
 	return n
 }
 
-// fill assigns each unassigned partition of a pool to the subscriber with the fewest partitions.
+// fill assigns each unassigned partition of a pool to the subscriber with the fewest partitions. shares has an entry for each subscriber,
+// and u.least is a heap of these entries by partition count, which demote increments.
 func (u *uniform) fill(p *pool, shares []share) {
 	u.rankLeast(shares)
 	for _, topic := range p.topics {
@@ -115,7 +118,9 @@ func (u *uniform) fill(p *pool, shares []share) {
 }
 
 // level moves partitions from the most loaded members to the least loaded members, and reports whether any partition moved. A member that
-// gives does not receive in the same pass, so its position in the other ranking does not matter.
+// gives does not receive in the same pass, so the member's position in the other ranking does not matter. The rankings are heaps of the
+// pool's members (shares): u.most has the most loaded member first, and u.least the least loaded. demote updates the first member's rank by
+// one partition.
 func (u *uniform) level(shares []share) (moved bool) {
 	fewest := math.MaxInt
 	for _, s := range shares {
@@ -123,6 +128,7 @@ func (u *uniform) level(shares []share) (moved bool) {
 	}
 	u.most = u.most[:0]
 	for i, s := range shares {
+		// s.last is none if the member owns no partition in this pool.
 		if count := u.counts[s.member]; s.last != none && count >= fewest+2 {
 			u.most.add(-count, i)
 		}

@@ -1,7 +1,7 @@
 // Package catalog caches the existing topics for a group coordinator, so that heartbeats need not query the control plane.
 //
-// A [Catalog] is empty until a group needs it. The catalog then lists the topics once, and follows the watch, which is the control plane's
-// stream of changes. The watch may lag behind what an earlier coordinator knew, so call [Catalog.Current] before revoking a partition.
+// A [Catalog] is empty until first used. The catalog then lists the topics once, and follows the watch, which is the control plane's stream
+// of changes. The watch may lag behind what an earlier coordinator knew, so call [Catalog.Current] before revoking a partition.
 package catalog
 
 import (
@@ -29,20 +29,20 @@ type Plane interface {
 type Entry struct {
 	*partition.Topic
 	Partitions int32
-	// Migrating is set for a copy of another cluster's topic. It may stay set after the migration.
+	// Migrating is set for a copy of another cluster's topic. The flag may stay set after the migration.
 	Migrating bool
 }
 
-// Catalog is a cache of topics. It is safe for concurrent use.
+// Catalog is a cache of topics. A Catalog is safe for concurrent use.
 type Catalog struct {
 	plane Plane
-	// loading is held while the topics are listed, so that concurrent callers share one listing. It is taken before mu.
+	// loading is held while the topics are listed, so that concurrent callers share one listing. loading is taken before mu.
 	loading longlock.Mutex
 	changes chan struct{}
 
-	// mu guards the fields below and the content of the table. It is not held during a call to the control plane.
+	// mu guards the fields below and the content of the table. mu is not held during a call to the control plane.
 	mu      sync.Mutex
-	table   *table // nil until it is needed
+	table   *table // nil until needed
 	changed map[string]bool
 	unknown bool // any topic may have changed
 }
@@ -52,7 +52,7 @@ type table struct {
 	byName map[string]Entry
 	names  map[store.TopicID]string
 	all    []Entry // a cached list of the entries; nil after a change
-	// touched holds the topics that the watch has updated during the listing, which must not overwrite them. It is nil afterwards.
+	// touched holds the topics that the watch has updated during the listing, which must not overwrite them. The map is nil afterwards.
 	touched map[store.TopicID]bool
 }
 
@@ -77,7 +77,7 @@ func (c *Catalog) Apply(e *ops.WatchEvent) {
 		c.unknown = true
 	default:
 		for _, id := range e.DeletedTopics {
-			// DeletedAt is 0 here, and any value but a negative one marks a topic as deleted.
+			// DeletedAt is 0 here, and any non-negative value marks a topic as deleted.
 			c.apply(&ops.TopicInfo{TopicID: id, TopicName: c.table.names[id]})
 		}
 		for i := range e.Topics {
@@ -89,11 +89,12 @@ func (c *Catalog) Apply(e *ops.WatchEvent) {
 	}
 }
 
-// apply updates the table with one topic from the watch. If the topic was created, deleted or expanded, apply also records its name for
-// Changes. The caller must hold c.mu.
+// apply updates the table with one topic from the watch. If the topic was created, deleted or expanded, apply also records the name for
+// Changes. After too many names, c.unknown reports that any topic may have changed. The caller must hold c.mu.
 func (c *Catalog) apply(info *ops.TopicInfo) {
 	t := c.table
 	if t.touched != nil {
+		// A listing is in progress, and must not overwrite this newer information.
 		t.touched[info.TopicID] = true
 	}
 	name := t.names[info.TopicID]
@@ -180,7 +181,7 @@ func (c *Catalog) Current(ctx context.Context, name string, id store.TopicID) (E
 	return entryOf(&found.TopicInfo), nil
 }
 
-// read loads the table if necessary, and calls do with it under the lock.
+// read loads the table if necessary, and calls do with the table under the lock.
 func (c *Catalog) read(ctx context.Context, do func(*table)) error {
 	t, err := c.load(ctx)
 	if err != nil {
@@ -222,8 +223,8 @@ func (c *Catalog) load(ctx context.Context) (*table, error) {
 	}
 }
 
-// add adds one page of the topic listing to a table. It skips topics that the watch has updated since the listing began (touched), and
-// marks the table as complete after the last page.
+// add adds one page of the topic listing to a table. Topics that the watch has updated since the listing began (touched) are skipped. The
+// last page marks the table as complete.
 func (c *Catalog) add(t *table, page *ops.ListTopicsResponse) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -16,8 +16,8 @@ import (
 const (
 	topicBytes     = 16 + 2 + binary.MaxVarintLen32
 	partitionBytes = 4 // enough for deltas below 2^21; larger deltas are too rare to matter
-	// maxHeld caps the stored number of epochs for which a partition has been held. The cap makes Since later than it was, which only
-	// causes a very old commit to fail.
+	// maxHeld caps the stored number of epochs for which a partition has been held. The cap makes Since later than the true value, which
+	// only causes a very old commit to fail.
 	maxHeld = 255
 )
 
@@ -30,7 +30,7 @@ func (s Set) Size() (bytes int) {
 }
 
 // Within returns the longest prefix of the set whose encoding fits in bytes, even if the prefix is split into two sets that both contain
-// every topic.
+// every topic. A member's row stores its assigned and its revoked partitions as two such sets.
 func (s Set) Within(bytes int) Set {
 	n := 0
 	for t, partitions := range s.Topics() {
@@ -42,7 +42,8 @@ func (s Set) Within(bytes int) Set {
 	return s[:n:n]
 }
 
-// Encode encodes the set for a member with the given epoch. Since is stored relative to that epoch.
+// Encode encodes the set for a member with the given epoch. Each partition number is stored as the difference from the previous number.
+// Since, the epoch at which the member got the partition, is stored relative to the given epoch.
 func (s Set) Encode(epoch int32) (b []byte) {
 	for t, partitions := range s.Topics() {
 		b = kbin.AppendUvarint(append(b, t.ID[:]...), uint32(len(t.Name)))
@@ -56,7 +57,8 @@ func (s Set) Encode(epoch int32) (b []byte) {
 	return b
 }
 
-// Decode is the inverse of Encode.
+// Decode is the inverse of Encode. Each topic has an id, a name and a partition count. Each partition has the difference from the previous
+// number, and the number of epochs before epoch at which the member got the partition.
 func Decode(data []byte, epoch int32) (Set, error) {
 	var all []Partition
 	r := kbin.Reader{Src: data}

@@ -1,6 +1,6 @@
 // Package partition provides sets of partitions, such as the partitions that a group member holds, must revoke, or should have.
 //
-// A [Set] is sorted and immutable, so the coordinator can share it with writes and assignors that run outside the lock.
+// A [Set] is sorted and immutable, so the coordinator can share a Set with writes and assignors that run outside the lock.
 package partition
 
 import (
@@ -41,7 +41,7 @@ func Compare(a, b Partition) int {
 // Set is a list of distinct partitions in the order of Compare.
 type Set []Partition
 
-// Of returns partitions as a Set. It sorts the slice and removes duplicates in place.
+// Of returns partitions as a Set. The slice is sorted and deduplicated in place.
 func Of(partitions []Partition) Set {
 	slices.SortFunc(partitions, Compare)
 	return slices.CompactFunc(partitions, same)
@@ -52,7 +52,7 @@ func same(a, b Partition) bool { return Compare(a, b) == 0 }
 // Equal reports whether both sets have the same partitions.
 func (s Set) Equal(other Set) bool { return slices.EqualFunc(s, other, same) }
 
-// Find returns the set's entry for a partition, and whether the set has one.
+// Find returns the set's entry for a partition, and whether the entry exists.
 func (s Set) Find(log ops.LogRef) (Partition, bool) {
 	i, ok := slices.BinarySearchFunc(s, log, func(p Partition, log ops.LogRef) int { return p.Log().Compare(log) })
 	if !ok {

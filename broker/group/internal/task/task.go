@@ -26,7 +26,7 @@ const (
 	Warmup
 )
 
-// Topic returns the pseudo-topic of a subtopology in a role. Its name is the subtopology id, and its id has this layout:
+// Topic returns the pseudo-topic of a subtopology in a role. The name is the subtopology id, and the topic id has this layout:
 //
 //	| role 1 | the start of the name's SHA-256 15 |
 func Topic(subtopology string, role Role) *partition.Topic {

@@ -30,9 +30,9 @@ type Problem = kmsg.StreamsGroupHeartbeatResponseStatus
 type Layout struct {
 	// Problem is nil if the tasks can be assigned.
 	Problem *Problem
-	// Tasks holds the task count of each subtopology. It is nil if a source topic is missing, or a topic has the wrong partition count.
+	// Tasks holds the task count of each subtopology. Tasks is nil if a source topic is missing, or a topic has the wrong partition count.
 	Tasks []int32
-	// Partitions holds each topic's partition count, which for an internal topic is the required count. It is nil whenever Tasks is.
+	// Partitions holds each topic's partition count, which for an internal topic is the required count. The map is nil whenever Tasks is.
 	Partitions map[string]int32
 	// Missing lists the internal topics to create, with their partition counts.
 	Missing []kmsg.TopicInfo
@@ -48,6 +48,7 @@ func failed(status Status, format string, args ...any) *Layout {
 // Resolve computes the topology's layout. existing maps each existing topic to its partition count.
 func (t *Topology) Resolve(existing map[string]int32) *Layout {
 	counts := t.repartitionCounts(func(name string) int32 { return existing[name] })
+	// An existing repartition topic keeps its partition count if another input has the same count.
 	t.keepExistingCounts(counts, existing)
 	var missing []string
 	for i := range t.Subtopologies {
@@ -89,8 +90,8 @@ func (t *Topology) Resolve(existing map[string]int32) *Layout {
 }
 
 // repartitionCounts returns the partition count of each repartition topic. A topic without a fixed count gets the highest count among the
-// inputs of the subtopology that writes to it. Subtopologies can form a cycle, as in a foreign-key join, so inputs whose count is not yet
-// known are ignored. A topic whose count cannot be derived gets 0.
+// inputs of the subtopology that writes to the topic. Subtopologies can form a cycle, as in a foreign-key join, so inputs whose count is
+// not yet known are ignored. A topic whose count cannot be derived gets 0. ofSource returns the partition count of a source topic.
 func (t *Topology) repartitionCounts(ofSource func(name string) int32) map[string]int32 {
 	counts := map[string]int32{}
 	for i := range t.Subtopologies {
@@ -163,7 +164,7 @@ func widestInput(s *Subtopology, partitions func(name string) int32) (widest int
 }
 
 // copartition gives the topics of a join the same partition count. Source topics, and repartition topics with a fixed count, must already
-// have that count. If the join has no such topics, the highest count is used.
+// agree. If the join has no such topics, the highest count is used.
 func copartition(s *Subtopology, g *copartitionGroup, counts map[string]int32) error {
 	var fixed, flexible []string
 	for _, i := range g.SourceTopics {
@@ -193,7 +194,7 @@ func copartition(s *Subtopology, g *copartitionGroup, counts map[string]int32) e
 }
 
 // checkInternalTopics adds the missing internal topics to a layout. An internal topic with the wrong partition count fails the layout,
-// because its records are not in the partitions where the tasks expect them.
+// because the records are not in the partitions where the tasks expect them.
 func (t *Topology) checkInternalTopics(l *Layout, existing map[string]int32) *Layout {
 	missing := map[string]kmsg.TopicInfo{}
 	for i := range t.Subtopologies {

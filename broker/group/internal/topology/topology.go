@@ -44,8 +44,8 @@ type Topology struct {
 	encoded []byte
 }
 
-// New validates the topology of a request, as far as that is possible without knowing which topics exist. The encoded topology may be at
-// most maxBytes long.
+// New validates the topology of a request, as far as possible without knowing which topics exist. The encoded topology may be at most
+// maxBytes long.
 func New(r *kmsg.StreamsGroupHeartbeatRequestTopology, maxBytes int) (*Topology, error) {
 	if len(r.Subtopologies) > MaxSubtopologies {
 		return nil, fmt.Errorf("it has %d subtopologies, more than %d; split the application", len(r.Subtopologies), MaxSubtopologies)
@@ -57,7 +57,7 @@ func New(r *kmsg.StreamsGroupHeartbeatRequestTopology, maxBytes int) (*Topology,
 	slices.SortFunc(t.Subtopologies, func(a, b Subtopology) int {
 		return cmp.Or(cmp.Compare(len(a.SubtopologyID), len(b.SubtopologyID)), cmp.Compare(a.SubtopologyID, b.SubtopologyID))
 	})
-	// The wire format of a request version never changes, so it serves as the stored form.
+	// The wire format of a request version never changes, and so serves as the stored form.
 	stored := kmsg.StreamsGroupHeartbeatRequest{
 		Topology: &kmsg.StreamsGroupHeartbeatRequestTopology{Epoch: t.Epoch, Subtopologies: t.Subtopologies},
 	}
@@ -171,7 +171,7 @@ func canonicalTopics(topics []kmsg.TopicInfo) (all []kmsg.TopicInfo) {
 	return all
 }
 
-// index checks one subtopology, and adds it to the indexes.
+// index checks one subtopology, and records its position by id and by input topic.
 func (t *Topology) index(i int) error {
 	s := &t.Subtopologies[i]
 	inputs := Inputs(s)
@@ -210,8 +210,8 @@ func within(indexes []int16, length int) bool {
 	return !slices.ContainsFunc(indexes, func(i int16) bool { return i < 0 || int(i) >= length })
 }
 
-// checkRepartitionTopics verifies that a partition count can be derived for each repartition topic. That depends only on the paths that
-// lead to the topic, not on the actual counts.
+// checkRepartitionTopics verifies that a partition count can be derived for each repartition topic. The result depends only on the paths
+// that lead to the topic, not on the actual counts.
 func (t *Topology) checkRepartitionTopics() error {
 	counts := t.repartitionCounts(func(string) int32 { return 1 })
 	for i := range t.Subtopologies {

@@ -19,7 +19,7 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// lateStore reads the body of its first upload a minute late, although that was canceled.
+// lateStore reads the body of its first upload a minute late, although the upload was canceled.
 type lateStore struct {
 	*objectstore.Memory
 	puts atomic.Int32

@@ -104,8 +104,8 @@ func newBulkWriter(budget int64) *inlineWriter {
 	return &inlineWriter{Writer: New(p, w.store, w.config), plane: p, store: w.store, sent: map[int32][]int64{}, sender: &Sender{}}
 }
 
-// send gives the writer the next batch of a partition, of no idempotent producer: the state would not
-// notice a wrong order. It tells how long the answer took.
+// send gives the writer the next batch of a partition, of no idempotent producer: the state would not notice a wrong order. The channel
+// reports how long the response took.
 func (l *inlineWriter) send(partition int32, size int) <-chan time.Duration {
 	number, began, took := int64(len(l.sent[partition])), time.Now(), make(chan time.Duration, 1)
 	l.sent[partition] = append(l.sent[partition], number)
@@ -126,7 +126,7 @@ const bucketPartition, lowPartition, largeBatch = 3, 4, 100 << 10
 
 var latencyOf = map[int32]ops.Latency{bucketPartition: ops.LatencyBucket, lowPartition: ops.LatencyLow}
 
-// steadily sends a batch every 10 ms, and says whether the last one was answered without a put.
+// steadily sends a batch every 10 ms, and reports whether the last batch was stored without a PUT.
 func (l *inlineWriter) steadily(size int, length time.Duration) bool {
 	for range length / (10 * time.Millisecond) {
 		l.send(0, size)

@@ -64,7 +64,7 @@ func TestTheWaitForARefillIsBounded(t *testing.T) {
 	})
 }
 
-// commitsOf runs a client that becomes held back. It returns its records a second, and the inline commits of a second.
+// commitsOf runs a client that becomes held back. The results are the records and the inline commits per second.
 func commitsOf(t *testing.T, c client) (perSecond float64, commits int64) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newBulkWriter(defaultBudget)
@@ -133,7 +133,7 @@ func TestNoCommitLingersForAFullWindow(t *testing.T) {
 	}
 }
 
-// holdBack makes the sender held back for good.
+// holdBack makes the sender permanently held back.
 func (l *inlineWriter) holdBack() {
 	l.mu.Lock()
 	defer l.mu.Unlock()

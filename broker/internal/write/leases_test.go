@@ -13,7 +13,7 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// sendWithLease sends a large batch. The function that it returns waits for the batch to fail, and releases its lease as a connection does.
+// sendWithLease sends a large batch. The returned function waits for the batch to fail, and releases the lease as a connection does.
 func (l *inlineWriter) sendWithLease(t *testing.T, pool *memory.Pool) (awaitFailure func()) {
 	lease := pool.Lease(new(memory.Allowance), true)
 	require.NoError(t, lease.Grow(t.Context(), largeBatch))

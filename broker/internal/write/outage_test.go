@@ -140,7 +140,7 @@ func TestALaterEpochSupersedesTheBatchesThatWait(t *testing.T) {
 	})
 }
 
-// A sick leader withdraws its broker and transfers the leadership at the same time.
+// An unhealthy leader withdraws its broker and transfers the leadership at the same time.
 func TestSuspendKeepsRetryingACommitForItsBatchesWithoutAcks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newBulkWriter(defaultBudget)

@@ -9,7 +9,7 @@ import (
 )
 
 // sendBurst sends requests of so many KiB, as far as five in flight allow, and waits for all responses. The pause before each request
-// stands for a machine that is busy. It reports whether the burst was stored without an upload.
+// stands for a machine that is busy. The result is true if the burst was stored without an upload.
 func (l *inlineWriter) sendBurst(kibibytes []int, pause time.Duration) (wasInline bool) {
 	puts := l.store.heal()
 	var inFlight []<-chan time.Duration

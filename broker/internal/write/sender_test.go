@@ -143,8 +143,8 @@ func (c client) request(number, due int, o *produced, answered func()) []*Batch 
 	return batches
 }
 
-// steadyState runs clients, and returns the records a second of all, and the share of them that waited for a put, once
-// the broker has had time to judge them.
+// steadyState runs clients, and returns their total records per second, and the fraction of records that waited for a PUT, once the broker
+// has had time to classify the clients.
 func (l *inlineWriter) steadyState(t *testing.T, clients ...client) (perSecond, slow float64) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer l.Close(t.Context())

@@ -24,7 +24,7 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// scriptedPlane answers commits as it is told to, and notes the sequences that it was asked for.
+// scriptedPlane responds to commits as scripted, and records the requested sequences.
 type scriptedPlane struct {
 	mu      sync.Mutex
 	answers []func(*ops.CommitFileRequest) (*ops.CommitFileResponse, error) // then all are accepted
@@ -157,7 +157,7 @@ func TestCommitsKeepTheOrderOfSlowPuts(t *testing.T) {
 	})
 }
 
-// Objects cost money, so one begins an interval after the other; who comes after a pause need not wait.
+// Objects cost money, so objects are a commit interval apart. A record after a pause need not wait.
 func TestARecordAfterAPauseIsSentAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWritten()
@@ -175,8 +175,7 @@ func TestARecordAfterAPauseIsSentAtOnce(t *testing.T) {
 	})
 }
 
-// What a producer sent behind a batch that was not committed would leave a gap: the client is
-// to send all of them again, in their order.
+// The batches behind a batch that was not committed would leave a gap, so the client must resend them all, in order.
 func TestBatchesBehindAFailedOneWaitForIt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWritten()
@@ -201,8 +200,7 @@ func TestBatchesBehindAFailedOneWaitForIt(t *testing.T) {
 	})
 }
 
-// A producer that was idle until the state forgot it goes on where it stopped: the second time
-// it is clear that nothing before it is in flight.
+// An idle producer that the state has forgotten continues its sequence: the second attempt shows that no earlier batch is in flight.
 func TestForgottenProducerGoesOn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWritten()
@@ -225,7 +223,7 @@ func TestForgottenProducerGoesOn(t *testing.T) {
 	})
 }
 
-// The first time a gap may be the batches that another broker still has; the second time it is one.
+// At the first attempt, a gap may be batches that another broker still has. At the second attempt, the gap is real.
 func TestAGapIsOutOfOrderTheSecondTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWritten()
@@ -319,7 +317,7 @@ func TestStoreThatIsAwayForAWhile(t *testing.T) {
 	})
 }
 
-// One put that hangs does not hold up the records behind it.
+// A PUT that hangs does not hold up later records.
 func TestASlowPutIsSentASecondTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWritten()

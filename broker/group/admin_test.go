@@ -17,7 +17,7 @@ func (h *cluster) describe(version int16, ids ...string) []kmsg.DescribeGroupsRe
 	return h.Describe(h.t.Context(), r).Groups
 }
 
-// list is which groups there are, with their states.
+// list returns the existing groups with their states.
 func (h *cluster) list(states, types []string) (listed []string) {
 	h.t.Helper()
 	r := kmsg.NewPtrListGroupsRequest()
@@ -40,7 +40,7 @@ func (h *cluster) delete(ids ...string) (codes []error) {
 	return codes
 }
 
-// Members are described with what they said and were given while the group is stable.
+// While the group is stable, members are described with their metadata and assignments.
 func TestDescribe(t *testing.T) {
 	h := newCluster(t)
 	a, b := h.consumer(), h.static("b")
@@ -70,7 +70,7 @@ func TestDescribe(t *testing.T) {
 	require.Equal(t, "CompletingRebalance", h.describe(5, "g")[0].State)
 }
 
-// All groups are listed that this broker coordinates, or that no living broker does.
+// The list has the groups that this broker coordinates, and the groups without a live coordinator.
 func TestList(t *testing.T) {
 	h := newCluster(t)
 	a := h.consumer()
@@ -119,7 +119,7 @@ func TestDelete(t *testing.T) {
 	require.Equal(t, kerr.NotCoordinator.Code, receive(t, h.consumer().join()).ErrorCode, "its coordinator must be found again")
 }
 
-// Offsets can be deleted of topics that no member reads.
+// Offsets can be deleted for topics that no member reads.
 func TestDeleteOffsets(t *testing.T) {
 	h := newCluster(t)
 	a := h.consumer()

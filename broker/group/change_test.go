@@ -11,8 +11,7 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// Another coordinator goes on without a rebalance: members keep their ids, their generation and
-// their partitions, and have their whole session time-outs.
+// The next coordinator continues without a rebalance: members keep their ids, generation and partitions, and get a full session timeout.
 func TestNextCoordinator(t *testing.T) {
 	h, a, b := pair(t)
 	h.advance(session - time.Second)
@@ -32,7 +31,7 @@ func TestNextCoordinator(t *testing.T) {
 	require.Greater(t, a2.generation, a.generation+reservedGenerations, "a generation that nobody was given")
 }
 
-// A rebalance that was under way begins anew, under a generation that nobody was given.
+// A rebalance in progress restarts, under a generation that was never issued.
 func TestCoordinatorChangesInRebalance(t *testing.T) {
 	h, a, b := pair(t)
 	joins := b.join()
@@ -70,8 +69,7 @@ func TestCoordinatorChangesInRebalance(t *testing.T) {
 	require.Greater(t, a4.generation, a3.generation)
 }
 
-// The next coordinator waits for nobody who left while others had yet to join, nor for a new
-// member, which comes to it as one.
+// The next coordinator waits neither for a member that left while others had yet to join, nor for a new member, which joins as new again.
 func TestCoordinatorChangesAfterMembersLeft(t *testing.T) {
 	h := newCluster(t)
 	a, b, c, d := h.consumer(), h.consumer(), h.consumer(), h.consumer()
@@ -86,8 +84,7 @@ func TestCoordinatorChangesAfterMembersLeft(t *testing.T) {
 	n.gather(n.as(d), n.as(a)) // no time passes
 }
 
-// A coordinator that has lost its group finds out by its first write, and answers all that is
-// parked.
+// A coordinator that has lost its group finds out at the next write, and responds to all parked requests.
 func TestLostGroup(t *testing.T) {
 	h, a, b := pair(t)
 	joins := a.join()
@@ -109,7 +106,7 @@ func TestLostGroup(t *testing.T) {
 	require.Equal(t, kerr.NotCoordinator.Code, receive(t, follows).ErrorCode)
 }
 
-// Leave answers all that is parked, of the group, of its loading and of commits.
+// Leave responds to all parked requests, whether they wait for the group, for the load, or for a commit.
 func TestLeave(t *testing.T) {
 	h, a, b := pair(t)
 	for offset := range int64(5) {
@@ -151,7 +148,7 @@ func TestLeave(t *testing.T) {
 	require.Equal(t, kerr.NotCoordinator, b.beat())
 }
 
-// A group that cannot be loaded is asked for again by the next request.
+// After a failed load, the next request loads the group again.
 func TestLoadFails(t *testing.T) {
 	h := newCluster(t)
 	a := h.consumer()
@@ -160,7 +157,7 @@ func TestLoadFails(t *testing.T) {
 	h.gather(a)
 }
 
-// An empty group is forgotten after a while, and loaded when somebody comes.
+// An empty group is unloaded after a while, and loaded again at the next request.
 func TestIdleGroup(t *testing.T) {
 	h := newCluster(t)
 	a := h.consumer()
@@ -181,7 +178,7 @@ func TestIdleGroup(t *testing.T) {
 	require.Greater(t, b.generation, a.generation)
 }
 
-// A group whose broker and consumers ended together gets empty, though nobody asks for it.
+// A group whose broker and consumers stopped together becomes empty without any request.
 func TestAdopt(t *testing.T) {
 	h, _, _ := pair(t)
 	gone := &cluster{Coordinator: h.broker(10), t: t, plane: h.plane, clock: h.clock}

@@ -35,8 +35,8 @@ type chaos struct {
 	acked  [chaosPartitions]int64
 }
 
-// No partition has two owners in a generation, no generation is given twice, and who is given a
-// partition finds all that was committed, whatever fails. Once nothing does, the group settles.
+// No partition has two owners in a generation, no generation is issued twice, and a partition's new owner sees all committed offsets,
+// whatever fails. Once the failures stop, the group settles.
 func TestChaos(t *testing.T) {
 	seed := uint64(time.Now().UnixNano())
 	if given := os.Getenv("CHAOS_SEED"); given != "" {
@@ -142,7 +142,7 @@ func (m *chaosMember) coordinator() *Coordinator {
 	return m.brokers[m.plane.rows["g"].BrokerID]
 }
 
-// run joins and reads until ctx ends. While it is not calm, the member begins anew at times.
+// run joins and reads until ctx ends. Until calm ends, the member restarts at times.
 func (m *chaosMember) run(ctx, calm context.Context) {
 	for ctx.Err() == nil {
 		if m.join(ctx) {
@@ -204,7 +204,7 @@ func (m *chaosMember) sync(ctx context.Context, joined *kmsg.JoinGroupResponse) 
 	return true
 }
 
-// given checks an assignment against those of others, and against what was committed.
+// given checks an assignment against the other members' assignments, and against the committed offsets.
 func (m *chaosMember) given(ctx context.Context, generation int32, text string) {
 	by, list, _ := strings.Cut(text, ":")
 	var partitions []int
@@ -233,8 +233,7 @@ func (m *chaosMember) given(ctx context.Context, generation int32, text string) 
 	}
 }
 
-// read sends heartbeats and commits until the member must join again. It does not wait for one
-// commit before the next.
+// read sends heartbeats and commits until the member must join again. The commits are asynchronous.
 func (m *chaosMember) read(ctx context.Context) {
 	generation, _ := m.has()
 	r := kmsg.NewPtrHeartbeatRequest()

@@ -12,7 +12,7 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// Commits reach the control plane in their order, many at a time and one request after the other.
+// Commits reach the control plane in order, in batches, with one request in flight.
 func TestCommitOrder(t *testing.T) {
 	h := newCluster(t)
 	a := h.consumer()
@@ -44,7 +44,7 @@ func TestCommitOrder(t *testing.T) {
 	}
 }
 
-// A commit of unknown outcome is never sent again; one that was surely refused is.
+// A commit of unknown outcome is never sent again; a commit that was certainly rejected is.
 func TestCommitOutcomes(t *testing.T) {
 	h := newCluster(t)
 	a := h.consumer()
@@ -88,7 +88,7 @@ func holdCommits(fail func(func(any) (error, bool))) (reached, release chan stru
 	return reached, release
 }
 
-// Who is given a partition finds what was committed before, also when nobody waited for that.
+// A partition's new owner sees the earlier commits, even commits that no caller waited for.
 func TestCommitBeforeAssignment(t *testing.T) {
 	h := newCluster(t)
 	a := h.consumer()
@@ -143,7 +143,7 @@ func TestCommitWithoutMembers(t *testing.T) {
 	require.NoError(t, simple.commit(6)())
 }
 
-// What is wrong with one offset is said of that one.
+// An invalid offset gets its own error code.
 func TestCommitOffsets(t *testing.T) {
 	h := newCluster(t)
 	offsets := []ops.CommittedOffset{
@@ -190,8 +190,7 @@ func TestCommitKeepsSession(t *testing.T) {
 	}
 }
 
-// Commits of many who commit now and then wait for each other; one that commits often is not
-// kept waiting, and takes them along.
+// Occasional commits of many clients are batched. A client that commits often does not wait, and flushes the waiting commits.
 func TestCommitsGather(t *testing.T) {
 	h := newCluster(t)
 	h.commitLinger = commitLinger
@@ -223,7 +222,7 @@ func TestCommitsGather(t *testing.T) {
 	require.Len(t, h.plane.sent, 4)
 }
 
-// endLinger stops the idle sender. One that noticed the clock's jump late would linger anew, while time stands still.
+// endLinger stops the idle sender. A sender that noticed the clock's jump late would linger again, while time stands still.
 func (h *cluster) endLinger() {
 	current := h.current()
 	current.commits.skipLinger()

@@ -94,7 +94,7 @@ func (w *world) intercept(through func(r *ops.PutGroupRequest, send func() error
 	}
 }
 
-// failOver fences the coordinator, and gives the group to a new one.
+// failOver fences the coordinator, and gives the group to a new coordinator.
 func (w *world) failOver() {
 	ctx := w.t.Context()
 	if w.Coordinator != nil {
@@ -197,8 +197,8 @@ type participant interface {
 	isRebalancing() bool
 }
 
-// settle has the members take steps until the partitions of these counts are shared out. No two may ever hold one.
-// A cooperative member has its final count before its last rejoin, so it also waits for that: the next step is then a heartbeat.
+// settle steps the members until they hold the given numbers of partitions. No partition may ever have two holders. A cooperative member
+// has its final count before its last rejoin, so settle also waits for the rejoin: the next step is then a heartbeat.
 func (w *world) settle(want []int, members ...participant) {
 	w.t.Helper()
 	w.eventually(fmt.Sprint("the members have ", want), func() bool {
@@ -317,7 +317,7 @@ func (w *world) commit(member string, epoch int32, topic string, partition int32
 	return kerr.ErrorForCode(code)
 }
 
-// legacy is a member of the classic protocol. As a leader it deals out the partitions of topic "t" that nobody owns.
+// legacy is a member of the classic protocol. As the leader, the member assigns the unowned partitions of topic "t".
 type legacy struct {
 	w           *world
 	cooperative bool

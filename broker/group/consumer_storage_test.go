@@ -70,7 +70,7 @@ func testAnswerFollowsWrite(t *testing.T, w *world) {
 	require.NoError(t, receive(t, answered))
 }
 
-// A write whose outcome stays unknown arrives after the coordinator has gone on without it.
+// A write whose outcome stays unknown arrives after the coordinator has continued without the write.
 func testLateWrite(t *testing.T, w *world) {
 	a, b := w.modern("a", "t"), w.modern("b", "t")
 	w.settle([]int{2, 2}, a, b)

@@ -194,7 +194,7 @@ func testMemberTimeouts(t *testing.T, w *world) {
 	w.settle([]int{4}, c)
 }
 
-// However often the coordinator changes, a member that is gone is dropped, and one that was late once is not.
+// However often the coordinator changes, a dead member is removed, and a member that was late once is not.
 func testMemberSilence(t *testing.T, w *world) {
 	alive, late, gone := w.modern("alive", "t"), w.modern("late", "t"), w.modern("gone", "t")
 	w.topic("t", 6)

@@ -28,7 +28,7 @@ func TestOneMember(t *testing.T) {
 	require.Equal(t, kerr.UnknownMemberID, a.leave())
 }
 
-// A second member has the first one join again, and both are given their parts.
+// A second member makes the first member rejoin, and both get their assignments.
 func TestSecondMember(t *testing.T) {
 	h := newCluster(t)
 	a, b := h.consumer(), h.consumer()
@@ -60,7 +60,7 @@ func pair(t *testing.T) (h *cluster, a, b *consumer) {
 	return h, a, b
 }
 
-// A member that is silent for its session time-out is dropped; the others share out anew.
+// A member that is silent for the session timeout is removed, and the others rebalance.
 func TestSilentMember(t *testing.T) {
 	h, a, b := pair(t)
 	h.advance(session - time.Second)
@@ -75,7 +75,7 @@ func TestSilentMember(t *testing.T) {
 	require.Equal(t, empty, h.phase())
 }
 
-// Members that do not join a rebalance in its time are dropped, though their heartbeats come.
+// Members that do not rejoin within the rebalance timeout are removed, despite their heartbeats.
 func TestRebalanceTimeout(t *testing.T) {
 	h, a, b := pair(t)
 	joins := a.join()
@@ -89,7 +89,7 @@ func TestRebalanceTimeout(t *testing.T) {
 	require.Equal(t, kerr.UnknownMemberID, b.beat())
 }
 
-// Members that do not ask for their assignment are dropped, also when the leader has shared out.
+// Members that send no SyncGroup are removed, even if the leader has sent the assignment.
 func TestSyncTimeout(t *testing.T) {
 	for _, missing := range []string{"leader", "follower"} {
 		t.Run(missing, func(t *testing.T) {
@@ -122,8 +122,8 @@ func TestSyncTimeout(t *testing.T) {
 	}
 }
 
-// The leader joins again to share out anew; a follower that says nothing new is told how things
-// stand, and one that does begins a rebalance.
+// The leader rejoins to start a new assignment. A follower with unchanged metadata gets the current generation, and a follower with new
+// metadata starts a rebalance.
 func TestJoinAgain(t *testing.T) {
 	h, a, b := pair(t)
 	before := b.generation
@@ -164,7 +164,7 @@ func TestLeaderLeaves(t *testing.T) {
 	require.True(t, b.leads && !c.leads)
 }
 
-// Clients are given an id first, and one that never comes back with it is not waited for.
+// Clients are given an id first, and the group does not wait for a client that never uses the id.
 func TestPromisedID(t *testing.T) {
 	h := newCluster(t)
 	ask := func(version int16) *kmsg.JoinGroupResponse {
@@ -189,7 +189,6 @@ func TestPromisedID(t *testing.T) {
 	require.Equal(t, kerr.UnknownMemberID.Code, h.Join(t.Context(), Client{}, r).ErrorCode)
 }
 
-// A static member that begins anew gets the partitions that it had, and the group does not
 // Members vote for protocols that all of them know.
 func TestProtocols(t *testing.T) {
 	h := newCluster(t)
@@ -211,7 +210,7 @@ func TestProtocols(t *testing.T) {
 	require.Equal(t, kerr.InconsistentGroupProtocol.Code, h.Sync(t.Context(), s).ErrorCode)
 }
 
-// The first rebalance waits for others, longer while they come, up to the rebalance time-out.
+// The first rebalance waits for others, longer while members keep arriving, up to the rebalance timeout.
 func TestInitialDelay(t *testing.T) {
 	h := newCluster(t, func(c *Config) { c.InitialRebalanceDelay = 3 * time.Second })
 	a, b := h.consumer(), h.consumer()
@@ -240,7 +239,7 @@ func TestInitialDelay(t *testing.T) {
 	}
 }
 
-// A group has a bound, and what its members say must fit into a log entry.
+// A group's size is bounded, and the members must fit into a log entry.
 func TestFullGroup(t *testing.T) {
 	h := newCluster(t, func(c *Config) { c.MaxMembers = 2 })
 	a, b := h.consumer(), h.consumer()
@@ -269,7 +268,7 @@ func TestFullGroup(t *testing.T) {
 	require.Equal(t, kerr.RebalanceInProgress, a.beat())
 }
 
-// Requests that no group need be asked about.
+// Some requests are invalid regardless of the group.
 func TestBadRequests(t *testing.T) {
 	h := newCluster(t)
 	for name, c := range map[string]struct {
@@ -291,7 +290,7 @@ func TestBadRequests(t *testing.T) {
 	}
 }
 
-// An assignment is given to nobody before it is stored.
+// No member gets an assignment that is not stored yet.
 func TestAssignmentIsStoredFirst(t *testing.T) {
 	h := newCluster(t)
 	a := h.consumer()
@@ -311,8 +310,7 @@ func TestAssignmentIsStoredFirst(t *testing.T) {
 	a.synced(gets)
 }
 
-// A state whose outcome is not known is stored again; one that is refused for long has the
-// members join again.
+// A write with an unknown outcome is repeated. A write that keeps being rejected makes the members rejoin.
 func TestStateIsNotStored(t *testing.T) {
 	h := newCluster(t)
 	a := h.consumer()
@@ -332,7 +330,6 @@ func TestStateIsNotStored(t *testing.T) {
 	h.gather(a)
 }
 
-// After an unknown outcome, a static member that comes back begins a rebalance: the state with
 // A request that nobody waits for any more does not stay.
 func TestCallerGoes(t *testing.T) {
 	h, a, _ := pair(t)

@@ -45,7 +45,7 @@ func TestHandOverNeedsItsFeatureLevel(t *testing.T) {
 	require.NoError(t, a.beat())
 }
 
-// A claim without an outcome may still arrive. It must not take a group that its old coordinator serves again.
+// A claim without an outcome may still arrive. The claim must not take a group that the old coordinator serves again.
 func TestLateHandOverChangesNothing(t *testing.T) {
 	h, a, _ := pair(t)
 	var late *ops.ClaimGroupsRequest

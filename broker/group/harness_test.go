@@ -56,7 +56,7 @@ func (h *cluster) broker(id int32, set ...func(*Config)) *Coordinator {
 	return c
 }
 
-// advance moves the clock, and has what is due done.
+// advance moves the clock, and handles the deadlines that are due.
 func (h *cluster) advance(d time.Duration) {
 	h.clock.Advance(d)
 	h.current().expireDue()
@@ -124,7 +124,7 @@ func (c *consumer) joinRequest() *kmsg.JoinGroupRequest {
 	return r
 }
 
-// join sends a JoinGroup, and another one if an id is required. The channel has the answer.
+// join sends a JoinGroup, and a second if an id is required. The channel receives the response.
 func (c *consumer) join() <-chan *kmsg.JoinGroupResponse {
 	answered := make(chan *kmsg.JoinGroupResponse, 1)
 	r := c.joinRequest()
@@ -139,7 +139,7 @@ func (c *consumer) join() <-chan *kmsg.JoinGroupResponse {
 	return answered
 }
 
-// joined takes an answer in, which must be a new generation.
+// joined processes a JoinGroup response, which must have a new generation.
 func (c *consumer) joined(answer <-chan *kmsg.JoinGroupResponse) {
 	c.h.t.Helper()
 	a := receive(c.h.t, answer)
@@ -184,7 +184,7 @@ func (c *consumer) synced(answer <-chan *kmsg.SyncGroupResponse) {
 	c.assignment = string(a.MemberAssignment)
 }
 
-// beat is what a heartbeat is answered.
+// beat sends a heartbeat, and returns the response's error.
 func (c *consumer) beat() error {
 	r := kmsg.NewPtrHeartbeatRequest()
 	r.Version, r.Group, r.MemberID, r.InstanceID, r.Generation = 4, "g", c.id, c.instance, c.generation
@@ -240,8 +240,7 @@ func (h *cluster) gather(consumers ...*consumer) {
 	require.Equal(h.t, stable, h.phase())
 }
 
-// gatherMore has consumers join one after the other, each when the group is stable with those
-// before it.
+// gatherMore has consumers join one after the other, each once the group is stable with the earlier consumers.
 func (h *cluster) gatherMore(consumers ...*consumer) {
 	h.t.Helper()
 	for n := range consumers {

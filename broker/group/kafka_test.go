@@ -10,9 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// TestLikeKafka asks the coordinator what Apache Kafka 4.4.0 was asked, and holds the answers
-// against testdata/kafka.txt, which has Kafka's. With KAFKA_PEER=HOST:PORT of a new Kafka on
-// loopback, it is asked, and the file is written.
+// TestLikeKafka sends the coordinator the requests that Apache Kafka 4.4.0 was sent, and compares the responses with Kafka's in
+// testdata/kafka.txt. With KAFKA_PEER=HOST:PORT of a new Kafka on loopback, the test queries that Kafka, and writes the file.
 func TestLikeKafka(t *testing.T) {
 	const file = "testdata/kafka.txt"
 	asked := &transcript{t: t}
@@ -35,7 +34,7 @@ func TestLikeKafka(t *testing.T) {
 	require.Equal(t, string(want), asked.text.String())
 }
 
-// scenes are what is asked. Each has a group of its own, named "g-" and its name.
+// scenes lists the request sequences. Each scene has its own group, named "g-" plus the scene's name.
 var scenes = []struct {
 	name string
 	play func(*transcript)

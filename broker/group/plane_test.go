@@ -10,8 +10,7 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// plane keeps groups as the control plane does, in memory. Before each call it asks the test,
-// which may hold it up or have it fail.
+// plane keeps groups as the control plane does, in memory. The test may delay or fail each call.
 type plane struct {
 	t testing.TB
 
@@ -106,7 +105,7 @@ func call[A any](ctx context.Context, p *plane, request any, do func() *A) (*A, 
 	return answer, nil
 }
 
-// living says whether a broker is: those from 10 on are not.
+// living reports whether a broker is alive. Brokers with ids from 10 on are not.
 func living(broker int32, _ int64) bool { return broker < 10 }
 
 func (p *plane) ClaimGroups(ctx context.Context, r *ops.ClaimGroupsRequest, _ ...api.Option) (*ops.ClaimGroupsResponse, error) {

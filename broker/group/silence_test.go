@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// However often the coordinator changes, a member that is gone is dropped after about one session of service.
+// However often the coordinator changes, a dead member is removed after about one session of service.
 func TestSilenceOutlivesCoordinators(t *testing.T) {
 	h, alive, gone := pair(t)
 	has := func(c *consumer) bool { return look(h, func(g *group) bool { return g.members[c.id] != nil }) }

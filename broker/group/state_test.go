@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// golden is version 1 of a stored state. It is read for ever.
+// golden is version 1 of a stored state. Every release must read this state.
 const golden = "970105cd03edc3a572616e6765a3632d319298a3632d31a169a163aa2f3132372e302e302e31cdafc8ce000493e0" +
 	"9292a572616e6765c402000192a6737469636b79c400c4010298a3632d32c0a0a000009192a572616e6765c40103c0"
 
@@ -38,7 +38,7 @@ func TestStoredBytes(t *testing.T) {
 	require.Equal(t, goldenState(), s)
 }
 
-// A later release may add fields at the end, of which this one knows nothing.
+// A later release may add fields at the end, which this release does not know.
 func TestStoredLater(t *testing.T) {
 	want := goldenState()
 	want.Outline, want.SilentMs = true, []int64{0, 7000}
@@ -50,7 +50,7 @@ func TestStoredLater(t *testing.T) {
 	require.Equal(t, want, s)
 }
 
-// What cannot be read is an error, and the group begins anew above what was given.
+// An unreadable state is an error, and the group restarts above the issued generations.
 func TestStrangeState(t *testing.T) {
 	later := goldenState()
 	later.Version = 2
@@ -79,7 +79,7 @@ func TestStrangeState(t *testing.T) {
 	}
 }
 
-// A group whose state cannot be read, and that nobody joins, gets empty.
+// A group whose state cannot be read, and that no member joins, becomes empty.
 func TestStrangeStateOfNobody(t *testing.T) {
 	h, _, _ := pair(t)
 	h.plane.mu.Lock()

@@ -11,7 +11,7 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// rebalance. Whoever goes on with the old id is fenced.
+// A static member that restarts gets its previous partitions without a rebalance. The old member id is fenced.
 func TestStaticRestart(t *testing.T) {
 	for _, version := range []int16{8, 9} {
 		t.Run(fmt.Sprint("version ", version), func(t *testing.T) {
@@ -50,7 +50,7 @@ func TestStaticRestart(t *testing.T) {
 	}
 }
 
-// A static member that is away is kept for its session time-out; a rebalance does not drop it.
+// An absent static member is kept for the session timeout, even through a rebalance.
 func TestStaticMemberAway(t *testing.T) {
 	h := newCluster(t)
 	a, b := h.static("a"), h.static("b")
@@ -72,7 +72,7 @@ func TestStaticMemberAway(t *testing.T) {
 	require.Equal(t, kerr.RebalanceInProgress, a.beat())
 }
 
-// Who leads goes on leading, also when an older member comes back.
+// The leader stays the leader, even when an older member returns.
 func TestLeaderStays(t *testing.T) {
 	h := newCluster(t)
 	a, b := h.static("a"), h.static("b")
@@ -105,7 +105,8 @@ func TestLeaderStays(t *testing.T) {
 	require.Empty(t, a.assignment, "the leader has left it out, and what it had is not its own any more")
 }
 
-// its old id may still arrive, and must find a later generation.
+// After a write with an unknown outcome, a returning static member starts a rebalance: the write with the old member id may still arrive,
+// and must find a later generation.
 func TestStaticRestartInDoubt(t *testing.T) {
 	h := newCluster(t)
 	a := h.static("a")

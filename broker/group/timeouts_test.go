@@ -9,8 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// A member that has no id yet cannot say that it is alive: it is not kept for ever while a
-// rebalance goes on.
+// A member that has no id yet cannot send heartbeats, but is not kept forever during a rebalance.
 func TestNewMemberTimeout(t *testing.T) {
 	h := newCluster(t)
 	a := h.consumer()
@@ -33,7 +32,7 @@ func TestNewMemberTimeout(t *testing.T) {
 	require.Equal(t, kerr.UnknownMemberID.Code, receive(t, joined).ErrorCode)
 }
 
-// Who waits for others has a whole session time-out from its answer on.
+// A member that waits for others gets a full session timeout from the time of the response.
 func TestSessionAfterWaiting(t *testing.T) {
 	h, a, b := pair(t)
 	joins := a.join()
@@ -49,7 +48,7 @@ func TestSessionAfterWaiting(t *testing.T) {
 	require.NoError(t, b.beat())
 }
 
-// A rebalance waits for those who were given an id to join with.
+// A rebalance waits for the clients that were issued a member id.
 func TestPromisedIDIsWaitedFor(t *testing.T) {
 	h, a, b := pair(t)
 	c := h.consumer()
@@ -64,7 +63,7 @@ func TestPromisedIDIsWaitedFor(t *testing.T) {
 	require.Len(t, a.members, 3)
 }
 
-// A timer that is earlier than the awaited one fires without any further request.
+// A timer that is earlier than the awaited timer fires without any further request.
 func TestAlarms(t *testing.T) {
 	h := newCluster(t, func(c *Config) { c.InitialRebalanceDelay = time.Second })
 	require.NoError(t, h.clock.BlockUntilContext(t.Context(), 1))

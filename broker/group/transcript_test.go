@@ -216,7 +216,7 @@ func (a *transcript) deleteOffsets(topics ...string) {
 	a.say(r)
 }
 
-// askPeer asks a Kafka, each request over a connection of its own. It has topics t and u.
+// askPeer sends each request to a Kafka over a new connection. That Kafka has topics t and u.
 func askPeer(t *testing.T, addr string) func(kmsg.Request) kmsg.Response {
 	ask := func(r kmsg.Request) kmsg.Response {
 		conn, err := net.Dial("tcp", addr)
@@ -250,7 +250,7 @@ func askPeer(t *testing.T, addr string) func(kmsg.Request) kmsg.Response {
 	return ask
 }
 
-// answer has the coordinator answer as a broker would have it, with topics t and u.
+// answer passes a request to the coordinator as a broker would, with topics t and u.
 func (h *cluster) answer(r kmsg.Request) kmsg.Response {
 	ctx, client := context.Background(), Client{"c", "/127.0.0.1"}
 	var answer kmsg.Response

@@ -146,7 +146,7 @@ func TestStickyReturnsTasksToTheirStateAfterARestart(t *testing.T) {
 	require.Equal(t, []int32{2, 2, 0, 1, 0, 1}, a.Active)
 }
 
-// Each instance keeps the state of all tasks that it has ever had, also of those that it took over during another one's restart.
+// Each instance keeps the state of all tasks that it has ever had, including tasks taken over during another instance's restart.
 func TestStickyKeepsStateBalancedThroughARollingRestart(t *testing.T) {
 	for replicas := range 2 {
 		const instances = 3

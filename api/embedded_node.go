@@ -92,7 +92,8 @@ func findOptionalMethods(node Node, logger *slog.Logger) optionalMethods {
 	if n, ok := optional.As[interface{ BytesByNode() map[string]int64 }](check, "estimating the cost of metadata (BytesByNode)"); ok {
 		methods.bytesByNode = n.BytesByNode
 	}
-	check.Report(logger, "api: the node lacks methods, so these features are disabled; a wrapper keeps them by embedding *raftnode.Node")
+	check.Report(logger,
+		"api: the node is missing methods, so these features are disabled; a wrapper keeps them by embedding *raftnode.Node")
 	return methods
 }
 

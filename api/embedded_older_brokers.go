@@ -100,7 +100,7 @@ func (e *Embedded) checkBrokersSupport(ctx context.Context, level uint64) error 
 		older, isComplete := e.brokersBelow(level)
 		if isComplete && len(older) > 0 {
 			return ops.Errorf(ops.UnsupportedFeatureLevel, "level %d: these brokers run an older release: %s; upgrade or stop them "+
-				"first, or let them go on without the new rules with --allow-older-brokers", level, describeOlderBrokers(older))
+				"first, or let them continue without the new rules with --allow-older-brokers", level, describeOlderBrokers(older))
 		}
 		if isComplete {
 			return nil

@@ -323,7 +323,7 @@ func TestDataDirectoryFromACopyDoesNotExtendTheArchive(t *testing.T) {
 			for range 10 {
 				n.mustWrite()
 			}
-			require.ErrorContains(t, n.run("archiver"), "put back from a copy")
+			require.ErrorContains(t, n.run("archiver"), "restored from a copy")
 			require.NoError(t, n.Close())
 		}
 		reached, err := replay(t, archive.Source{Objects: objects})

@@ -63,7 +63,7 @@ func TestOldCopyStaysRejectedAfterItsLogPassesTheBase(t *testing.T) {
 
 				for range 2 {
 					n = start(t, stale)
-					require.ErrorContains(t, n.run("archiver"), "put back from a copy")
+					require.ErrorContains(t, n.run("archiver"), "restored from a copy")
 					n.writePast(tail)
 					require.False(t, n.deletesOrphan())
 					require.True(t, n.exists(newer))

@@ -65,7 +65,7 @@ func adaptPlane(plane ControlPlane, logger *slog.Logger) (fullPlane, planeFeatur
 		has.stateless = true
 		has.topicFinder, _ = optional.As[cluster.TopicFinder](check, "looking up many topics at once (FindTopics)")
 	}
-	check.Report(logger, "kafka: the control plane lacks methods, so these features are disabled; a wrapper keeps them by embedding "+
+	check.Report(logger, "kafka: the control plane is missing methods, so these features are disabled; a wrapper keeps them by embedding "+
 		"*api.Embedded or *api.Remote")
 	return a, has
 }

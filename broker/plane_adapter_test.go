@@ -23,7 +23,7 @@ import (
 	"github.com/cpnode/cpnode/test/simtime"
 )
 
-const lacksMethods = "the control plane lacks methods"
+const lacksMethods = "the control plane is missing methods"
 
 // tracedPlane wraps a plane as docs/embedding.md recommends.
 type tracedPlane struct {

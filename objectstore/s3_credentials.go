@@ -146,7 +146,8 @@ func (a *awsCredentials) RetrieveWithCredContext(*credentials.CredContext) (cred
 	case !a.required:
 		return credentials.Value{SignerType: credentials.SignatureAnonymous}, nil
 	}
-	why := cmp.Or(a.failure, a.ctx.Err(), fmt.Errorf("those of %s expired at %s", a.current.Source, a.current.Expires.Format(time.RFC3339)))
+	expired := fmt.Errorf("the credentials from %s expired at %s", a.current.Source, a.current.Expires.Format(time.RFC3339))
+	why := cmp.Or(a.failure, a.ctx.Err(), expired)
 	return credentials.Value{}, &Error{Cause: CauseNoCredentials, Check: awsSources, Err: fmt.Errorf("no AWS credentials found: %w", why)}
 }
 

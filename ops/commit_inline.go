@@ -76,7 +76,7 @@ func (r *CommitFileRequest) validateBytes() error {
 	for i := range r.Batches {
 		b := &r.Batches[i]
 		if b.ByteOffset < end || b.ByteSize > r.FileSize-b.ByteOffset {
-			return invalid(fmt.Sprintf("batches[%d].byte_offset", i), "the batch must lie within bytes, after the previous batch")
+			return invalid(fmt.Sprintf("batches[%d].byte_offset", i), "the batch must be within bytes, after the previous batch")
 		}
 		end = b.ByteOffset + b.ByteSize
 	}

@@ -103,7 +103,7 @@ func (p *CopiedPartition) invalidField(fileSize int64) (field, problem string) {
 		case row.LastOffset < end || row.LastOffset > maxCopiedOffset:
 			return "rows", "last_offset must rise from base_offset on, and stay below 2^62"
 		case row.ByteOffset < 0 || row.ByteSize < 1 || row.ByteSize > min(math.MaxInt32, fileSize-row.ByteOffset):
-			return "rows", "each must lie within file_size, and be smaller than 2 GiB"
+			return "rows", "each must be within file_size, and be smaller than 2 GiB"
 		}
 		end = row.LastOffset + 1
 	}
@@ -122,7 +122,7 @@ func (p *CopiedPartition) invalidField(fileSize int64) (field, problem string) {
 	}
 	for _, s := range p.ProducerStates {
 		if s.AssignedOffset < p.BaseOffset || s.AssignedOffset >= end {
-			return "producer_states", "assigned_offset must lie within the rows"
+			return "producer_states", "assigned_offset must be within the rows"
 		}
 	}
 	return "", ""

@@ -11,7 +11,7 @@ func (t *migratingTopic) beginSwitch() (decision[*BeginSwitchResponse], error) {
 	d := decision[*BeginSwitchResponse]{result: &BeginSwitchResponse{Error: None}}
 	switch {
 	case t.Reverting || (t.Abandoned && t.Stage == store.StageClassic):
-		return rejectSwitch(InvalidRequest, "the topic is being given back to its source")
+		return rejectSwitch(InvalidRequest, "the topic's migration is being reverted")
 	case t.Stage == store.StageClassic:
 		t.Stage = store.StageSwitchPending
 		t.Attempt++
@@ -28,7 +28,7 @@ func (t *migratingTopic) overrideSwitch(r *OverrideSwitchRequest) decision[*Over
 	case r.SealOffset != store.NoSwitch:
 		d.result = rejectOverride(InvalidRequest, "seal_offset: the switch of a copy can only be aborted; set it to -1")
 	case t.Sealed() || t.Abandoned:
-		d.result = rejectOverride(InvalidRequest, "the copy has left its source; run cpnode migrate revert")
+		d.result = rejectOverride(InvalidRequest, "the topic no longer follows its source; run cpnode migrate revert")
 	case t.Stage == store.StageSwitchPending && !r.DryRun:
 		d.write = t.abortSwitch
 	}

@@ -133,7 +133,7 @@ func (c *updateMigration) decide(tx *store.ReadTx, nowMs int64) (migrationDecisi
 	case action == nil:
 		return step.unchanged(InvalidRequest, "the action is unknown")
 	case c.request.Version != 0 && c.request.Version != t.Version:
-		return step.unchanged(InvalidUpdateVersion, "the migration has changed meanwhile")
+		return step.unchanged(InvalidUpdateVersion, "the migration was changed concurrently")
 	}
 	return action(step)
 }
@@ -245,11 +245,11 @@ func (s *migrationStep) revertProgress() (migrationDecision, error) {
 		case err != nil:
 			return migrationDecision{}, err
 		case !ok:
-			return s.unchanged(UnknownTopicOrPartition, "the topic lacks a partition")
+			return s.unchanged(UnknownTopicOrPartition, "the topic is missing a partition")
 		case c.RevertProgress == p.To:
 			continue
 		case c.RevertProgress != p.From:
-			return s.unchanged(InvalidUpdateVersion, "the progress has changed meanwhile")
+			return s.unchanged(InvalidUpdateVersion, "the progress was changed concurrently")
 		}
 		c.RevertProgress = p.To
 		l.SetCopy(c)

@@ -53,7 +53,7 @@ func (r *RegisterPartitionsRequest) Validate(lim Limits) error {
 		}
 	}
 	if topicconfig.TableEnable.Of(r.Config) {
-		return invalid(`config["table.enable"]`, "only a topic that was created as a diskless one can be a table")
+		return invalid(`config["table.enable"]`, "only a topic that was created as a diskless topic can be a table")
 	}
 	return cmp.Or(checkConfig("config", r.Config), atMost("partitions", len(r.Partitions), lim.Items))
 }

@@ -52,7 +52,8 @@ func TestRegisterDisklessPartitions(t *testing.T) {
 			{"topic_id": "@a", "partition": 2, "error": "NONE", "log_start_offset": 0, "high_watermark": 0, "diskless_start_offset": 0, "byte_size": 0, "remote_log_start_offset": -1}]}`, 0},
 		step{"repair-diskless-log", `{"requests": [{"topic_id": "@a", "partition": 0, "diskless_start_offset": 3}]}`, "", 0}.item(0, ops.InvalidRequest),
 		step{"init-diskless-log", `{"requests": [{"topic_id": "@a", "topic_name": "a", "partition": 2, "log_start_offset": 0, "diskless_start_offset": 5}]}`, "", 0}.item(2, ops.InvalidRequest),
-		step{"begin-switch", `{"topic_id": "@a"}`, `{"error": "INVALID_REQUEST", "message": "the topic was born diskless"}`, 0},
+		step{"begin-switch", `{"topic_id": "@a"}`,
+			`{"error": "INVALID_REQUEST", "message": "the topic was created as a diskless topic"}`, 0},
 	)...)
 	n.is(0, ops.StateBornDiskless, 1, 0, 0, 1)
 	n.later(deleteA.wants(`{"logs_deleted": 3}`))

@@ -47,7 +47,7 @@ func (r *BeginSwitchRequest) decide(tx *store.ReadTx, _ int64) (decision[*BeginS
 	case t.Migration != nil:
 		return (&migratingTopic{*t.Migration, r.TopicID, t}).beginSwitch()
 	case t.Origin != store.OriginClassic:
-		return rejectSwitch(InvalidRequest, "the topic was born diskless")
+		return rejectSwitch(InvalidRequest, "the topic was created as a diskless topic")
 	case t.Registrations == 0:
 		return rejectSwitch(InvalidRequest, "the topic has no partitions")
 	}

@@ -161,7 +161,7 @@ func (r *OverrideSwitchRequest) check(p *partition) *OverrideSwitchResponse {
 	case p.lookupError != None:
 		return rejectOverride(p.lookupError, "there is no such partition")
 	case p.topic.Origin != store.OriginClassic:
-		return rejectOverride(InvalidRequest, "the topic was born diskless")
+		return rejectOverride(InvalidRequest, "the topic was created as a diskless topic")
 	case !topicconfig.DisklessEnable.Of(p.topic.Config):
 		return rejectOverride(InvalidRequest, "the topic is not in a switch: diskless.enable is not true")
 	case topicconfig.UncleanLeaderElection.Of(p.topic.Config) && r.SealOffset != store.NoSwitch:

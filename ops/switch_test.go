@@ -39,7 +39,7 @@ func TestBeginSwitchRefuses(t *testing.T) {
 	brokers := liveBrokers(2)
 	for _, steps := range [][]step{
 		{beginA.wants(`{"error": "UNKNOWN_TOPIC_ID", "message": "there is no such topic"}`).logs(0)},
-		{createA, refused("the topic was born diskless")},
+		{createA, refused("the topic was created as a diskless topic")},
 		{partitions(1, "1, 2", ""), refused("the topic has no remote storage to keep the prefix")},
 		{partitions(1, "1, 2", tiered+`, "unclean.leader.election.enable": "true"`), refused("the topic allows unclean election, which could lose the prefix")},
 		{partitions(2, "1, 2", tiered), fences(2), refused("partition 0: of its replicas [1 2] only [1] are in sync")},

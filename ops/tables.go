@@ -67,12 +67,13 @@ func changeTable(tx *store.ReadTx, topic store.TopicID, t *store.Topic, nowMs in
 
 // checkTableMode takes the configs of a topic's table, if that exists, and the topic's new ones.
 func checkTableMode(old, config map[string]string, exists bool) *Error {
-	const again = "to convert the topic anew, drop the table first"
+	const again = "to convert the topic again, drop the table first"
 	mode := topicconfig.TableMode.Of(config)
 	hasSubject := func(config map[string]string) bool { return topicconfig.TableSubject.Of(config) != "" }
 	switch {
 	case exists && mode != topicconfig.TableMode.Of(old):
-		return Errorf(InvalidConfig, "table.mode: the topic's table has the mode %s for good; %s", topicconfig.TableMode.Of(old), again)
+		return Errorf(InvalidConfig, "table.mode: the topic's table has mode %s, which cannot change; %s",
+			topicconfig.TableMode.Of(old), again)
 	case exists && topicconfig.TableFormatVersion.Of(config) != topicconfig.TableFormatVersion.Of(old):
 		return Errorf(InvalidConfig, "table.format.version: the topic's table has version %s, which cannot change; to recreate the table "+
 			"from the records that the topic still has, run cpnode table drop, and then set table.format.version and table.enable=true",
@@ -81,11 +82,12 @@ func checkTableMode(old, config map[string]string, exists bool) *Error {
 	case topicconfig.TableRetentionMs.Of(config) >= 0:
 		return Errorf(InvalidConfig, "table.retention.ms: an upsert table keeps each row until its key is deleted; unset this config")
 	case exists && topicconfig.TableFormat.Of(config) != topicconfig.TableFormat.Of(old):
-		return Errorf(InvalidConfig, "table.format: an upsert table has the format %s for good; %s", topicconfig.TableFormat.Of(old), again)
+		return Errorf(InvalidConfig, "table.format: the upsert table has format %s, which cannot change; %s",
+			topicconfig.TableFormat.Of(old), again)
 	case exists && topicconfig.TableKeyFormat.Of(config) != topicconfig.TableKeyFormat.Of(old):
 		return Errorf(InvalidConfig, "table.key.format: an upsert table cannot change how it compares keys; %s", again)
 	case exists && hasSubject(config) != hasSubject(old):
-		return Errorf(InvalidConfig, "table.value.subject: an upsert table cannot gain or lose its subject; %s", again)
+		return Errorf(InvalidConfig, "table.value.subject: the subject of an upsert table cannot be added or removed; %s", again)
 	}
 	return nil
 }

@@ -20,7 +20,7 @@ type AlterTableRequest struct {
 // Validate requires a name that engines can use.
 func (r *AlterTableRequest) Validate(Limits) error {
 	if strings.Trim(r.Name, "abcdefghijklmnopqrstuvwxyz0123456789_") != "" {
-		return invalid("name", "it may have only lower-case letters, digits and underscores")
+		return invalid("name", "must contain only lower-case letters, digits and underscores")
 	}
 	return nil
 }
@@ -46,7 +46,8 @@ func (r *AlterTableRequest) decide(tx *store.ReadTx, _ int64) (tableDecision, er
 	}
 	if renames {
 		if _, taken, err := tx.TableByName(r.Name); taken || err != nil {
-			return rejectTableChange(DuplicateResource, fmt.Sprintf("another table is named %s; rename or drop that first", r.Name)), err
+			message := fmt.Sprintf("another table is named %s; rename or drop that table first", r.Name)
+			return rejectTableChange(DuplicateResource, message), err
 		}
 		t.Name = r.Name
 	}

@@ -42,7 +42,7 @@ type TableRange struct {
 // Validate checks that the commit names a file, and that its ranges are in order.
 func (r *CommitTableRequest) Validate(lim Limits) error {
 	if r.Location == "" || r.Metadata == "" {
-		return invalid("metadata", "it and location must not be empty")
+		return invalid("metadata", "is required, and so is location")
 	}
 	for i, added := range r.Ranges {
 		if added.From > added.To || (i > 0 && added.Partition <= r.Ranges[i-1].Partition) {
@@ -50,7 +50,7 @@ func (r *CommitTableRequest) Validate(lim Limits) error {
 		}
 	}
 	if (r.Missed.Rows == 0) != (len(r.Missed.Fields) == 0) {
-		return invalid("missed", "it must have both rows and fields, or neither")
+		return invalid("missed", "must have both rows and fields, or neither")
 	}
 	if err := atMost("missed.fields", len(r.Missed.Fields), maxMissedFields); err != nil {
 		return err
@@ -87,7 +87,7 @@ func (r *CommitTableRequest) decide(tx *store.ReadTx, nowMs int64) (tableDecisio
 		return rejectTableChange(ResourceNotFound, noSuchTable), err
 	}
 	if t.Version != r.Version {
-		return rejectTableChange(InvalidUpdateVersion, "another commit has come first"), nil
+		return rejectTableChange(InvalidUpdateVersion, "the table has changed since this commit was prepared"), nil
 	}
 	if reason, err := r.whyNotNow(tx, &t, nowMs); reason != "" || err != nil {
 		return rejectTableChange(InvalidRequest, reason), err
@@ -121,7 +121,7 @@ func (r *CommitTableRequest) whyNotNow(tx *store.ReadTx, t *store.Table, nowMs i
 		return "the table is " + tableState(t, &topic, exists), err
 	}
 	if r.Erased < t.Erased || r.Erased > t.Erased+int64(len(t.Erasures)) {
-		return "erased: a commit can neither undo an erasure nor serve one that nobody has asked for", err
+		return "erased: a commit cannot undo an erasure, or complete an erasure that was not requested", err
 	}
 	retention := topicconfig.TableRetentionMs.Of(t.Config)
 	if r.DropsBefore != 0 && (retention < 0 || r.DropsBefore > nowMs-retention) {

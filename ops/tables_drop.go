@@ -77,7 +77,7 @@ func (r *UndeleteTableRequest) decide(tx *store.ReadTx, _ int64) (tableDecision,
 		return acceptTableChange(nil), nil
 	}
 	if _, hasAnother, err := tx.TableOfTopic(t.TopicID); hasAnother || err != nil {
-		return rejectTableChange(DuplicateResource, "the topic has a new table; drop that first"), err
+		return rejectTableChange(DuplicateResource, "the topic has a new table; drop the new table first"), err
 	}
 	topic, _, err := tx.Topic(t.TopicID)
 	if err != nil {

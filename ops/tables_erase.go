@@ -23,14 +23,14 @@ const (
 // would be pending.
 type EraseTableRowsRequest struct {
 	TableID store.TableID `json:"table_id"`
-	Columns []string      `json:"columns" default:"[]" doc:"Paths such as after.email; empty = the digests are those of keys."`
+	Columns []string      `json:"columns" default:"[]" doc:"Paths such as after.email; empty = the digests are of record keys."`
 	Digests Bytes         `json:"digests" doc:"The digests, concatenated."`
 }
 
 // Validate requires whole digests.
 func (r *EraseTableRowsRequest) Validate(Limits) error {
 	if len(r.Digests) == 0 || len(r.Digests)%tableDigestBytes != 0 {
-		return invalid("digests", "it must have one or more digests of %d bytes", tableDigestBytes)
+		return invalid("digests", "must have one or more digests of %d bytes", tableDigestBytes)
 	}
 	if slices.ContainsFunc(r.Columns, func(path string) bool { return path == "" || len(path) > maxColumnBytes }) {
 		return invalid("columns", "each must have 1 to %d bytes", maxColumnBytes)
@@ -64,7 +64,7 @@ func (r *EraseTableRowsRequest) decide(tx *store.ReadTx, nowMs int64) (tableDeci
 		digests += len(e.Digests) / tableDigestBytes
 	}
 	if len(t.Erasures) > maxWaitingErasures || digests > maxWaitingDigests {
-		return rejectTableChange(PolicyViolation, "too many erasures wait for the table; repeat this one when they have ended"), nil
+		return rejectTableChange(PolicyViolation, "the table has too many pending erasures; retry when they have completed"), nil
 	}
 	return putTable(r.TableID, t), nil
 }

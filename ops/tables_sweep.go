@@ -29,7 +29,7 @@ type advanceTableMark = requestCommand[AdvanceTableMark, *TableResult, *AdvanceT
 func (r *AdvanceTableMark) decide(tx *store.ReadTx, nowMs int64) (tableDecision, error) {
 	t, exists, err := tx.Table(r.TableID)
 	if err != nil || !exists || t.Mark.Version != r.Version {
-		return rejectTableChange(InvalidUpdateVersion, "the table has another mark"), err
+		return rejectTableChange(InvalidUpdateVersion, "the table's mark has a different version"), err
 	}
 	if r.Release && (t.PurgeAt == 0 || t.PurgeAt > nowMs || t.Purging()) {
 		return rejectTableChange(InvalidRequest, "the table is not due to leave the trash"), nil

@@ -29,7 +29,7 @@ func TestCreateTopics(t *testing.T) {
 		create(`"topic_id": "@b", "topic_name": "b", "first_partition": 2, "num_partitions": 1`, refused("@b", "INVALID_REQUEST", "first_partition must be 0 to num_partitions"), 0),
 		create(`"topic_id": "@b", "topic_name": "b", "num_partitions": 10001`, refused("@b", "INVALID_REQUEST", "num_partitions must be at most 10000"), 0),
 		create(`"topic_id": "@b", "topic_name": "b", "first_partition": 3, "num_partitions": 3`, `"topic_id": "@b", "error": "NONE", "partitions_created": 0`, 0),
-		create(`"topic_id": "00000000-0000-0000-0000-000000000000", "topic_name": "b", "num_partitions": 1`, refused("00000000-0000-0000-0000-000000000000", "INVALID_REQUEST", "the zero UUID is not a topic"), 0),
+		create(`"topic_id": "00000000-0000-0000-0000-000000000000", "topic_name": "b", "num_partitions": 1`, refused("00000000-0000-0000-0000-000000000000", "INVALID_REQUEST", "the zero UUID is not a valid topic id"), 0),
 		step{"describe-topic", `{"topic_name": "b"}`, `{"error": "UNKNOWN_TOPIC_OR_PARTITION", "topic_id": "00000000-0000-0000-0000-000000000000", "topic_name": "b", "origin": "", "partitions": -1, "deleted_at": -1, "config": {}, "logs": []}`, 0},
 		deleteA,
 		create(a+`"num_partitions": 9`, refused("@a", "INVALID_REQUEST", "the topic is being deleted"), 0),

@@ -67,7 +67,7 @@ func checkRenaming(tx *store.ReadTx, t *store.Topic, name string) *Error {
 	case name == t.Name:
 		return nil
 	case t.OffsetsFeed:
-		return Errorf(InvalidRequest, "the internal topic %s cannot get another name", t.Name)
+		return Errorf(InvalidRequest, "the internal topic %s cannot be renamed", t.Name)
 	case isInternalName(tx, name):
 		return reservedName(name)
 	}

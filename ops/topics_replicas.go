@@ -19,7 +19,7 @@ func checkReplicaLists(field string, lists []store.ReplicaList) error {
 	}
 	for i, list := range lists {
 		if i > 0 && list.Partition <= lists[i-1].Partition {
-			return invalid(fmt.Sprintf("%s[%d].partition", field, i), "must be above that of the previous list")
+			return invalid(fmt.Sprintf("%s[%d].partition", field, i), "must be greater than the previous list's partition")
 		}
 		distinct := slices.Compact(slices.Sorted(slices.Values(list.Brokers)))
 		if len(distinct) < len(list.Brokers) || (len(distinct) > 0 && distinct[0] < 0) {

@@ -26,7 +26,7 @@ func CheckTopicName(name string) *Error {
 func checkNewTopic(tx *store.ReadTx, id store.TopicID, name string) (rejection *Error, err error) {
 	switch {
 	case id.IsZero():
-		return Errorf(InvalidRequest, "the zero UUID is not a topic"), nil
+		return Errorf(InvalidRequest, "the zero UUID is not a valid topic id"), nil
 	case !isLegalTopicName(name):
 		return CheckTopicName(name), nil
 	}

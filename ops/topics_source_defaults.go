@@ -15,7 +15,7 @@ import (
 // checkSourceDefaults returns an INVALID_REQUEST error for defaults that no migration sends. field is their path in the request.
 func (t CreateTopic) checkSourceDefaults(field string) error {
 	if len(t.SourceDefaults) > 0 && !t.isCopy() {
-		return invalid(field, "only a copy has them: set source_cluster_id, or use config")
+		return invalid(field, "applies only to a migrated topic: set source_cluster_id, or use config")
 	}
 	if err := checkConfig(field, t.SourceDefaults); err != nil {
 		return err

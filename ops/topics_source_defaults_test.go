@@ -49,9 +49,9 @@ func TestACopyInheritsTheDefaultsOfItsSource(t *testing.T) {
 
 func TestSourceDefaultsAreValidated(t *testing.T) {
 	for want, topic := range map[string]ops.CreateTopic{
-		"only a copy":         {SourceDefaults: map[string]string{"retention.ms": "1"}},
-		"must be an integer":  {SourceClusterID: "source", SourceDefaults: map[string]string{"retention.ms": "soon"}},
-		"cannot be inherited": {SourceClusterID: "source", SourceDefaults: map[string]string{"table.enable": "true"}},
+		"only to a migrated topic": {SourceDefaults: map[string]string{"retention.ms": "1"}},
+		"must be an integer":       {SourceClusterID: "source", SourceDefaults: map[string]string{"retention.ms": "soon"}},
+		"cannot be inherited":      {SourceClusterID: "source", SourceDefaults: map[string]string{"table.enable": "true"}},
 	} {
 		require.ErrorContains(t, (&ops.CreateTopicsRequest{Topics: []ops.CreateTopic{topic}}).Validate(ops.DefaultLimits()), want)
 	}

@@ -63,7 +63,8 @@ func NewOrphanScanner(config OrphanScannerConfig, index FileIndex, objects objec
 	w := worker.New("orphan-scanner", m, deps)
 	status, ok := index.(clusterStatusReader)
 	if !ok {
-		w.Logger.Warn("the control plane lacks methods, so these features are disabled; a wrapper keeps them by embedding *api.Embedded",
+		w.Logger.Warn("the control plane is missing methods, so these features are disabled; "+
+			"a wrapper keeps them by embedding *api.Embedded",
 			"disabled", "counting and deleting orphans whose keys have this cluster's id (ClusterStatus)")
 	}
 	return &OrphanScanner{

@@ -245,7 +245,7 @@ func (c CatchUp) code() problem.Code {
 
 // describe is the member's problem in the status.
 func (c CatchUp) describe() string {
-	text := fmt.Sprintf("is catching up: it has been sent the leader's state, and lacks %d entries", c.BacklogEntries)
+	text := fmt.Sprintf("is catching up: it has been sent the leader's state, and is %d entries behind", c.BacklogEntries)
 	if c.SentBytes < c.StateBytes {
 		text = fmt.Sprintf("is catching up: it has been sent %d of the %d MiB of the leader's state", c.SentBytes>>20, c.StateBytes>>20)
 	}

@@ -23,7 +23,7 @@ import (
 
 var (
 	errCheckingStore = errors.New("this node is checking that its object store belongs to its cluster")
-	errLacksClaim    = errors.New("this node's object store lacks its cluster's claim")
+	errLacksClaim    = errors.New("this node's object store is missing its cluster's claim")
 	errLacksObjects  = errors.New("the records of this data directory are in another object store: " +
 		"restart with the object.store.* settings that they were written with, or use an empty data directory")
 )

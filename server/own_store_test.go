@@ -40,7 +40,7 @@ func TestSingleNodeWithoutItsClaimIsReadyOnlyAfterANewClaim(t *testing.T) {
 		c := stoppedOwner(t, objectstore.WithPrefix(bucket, "prod/"))
 		c.Objects = objectstore.WithPrefix(bucket, "prd/")
 		s := t.StartNode(c)
-		awaitUnready(t, s, "lacks its cluster's claim")
+		awaitUnready(t, s, "is missing its cluster's claim")
 
 		_, err := s.Plane().ArchiveClaim(t.Context(), &api.ArchiveClaimRequest{})
 		require.NoError(t, err)

@@ -167,9 +167,9 @@ func (s *Server) weighLoss(loss archive.Loss) error {
 		return nil
 	}
 	back := time.Duration(max(0, loss.At.TimeMs-loss.Complete.TimeMs)) * time.Millisecond
-	return fmt.Errorf("nothing is restored, because the newest state lacks %s, the oldest from %s: start this node again once the store "+
-		"is complete, or run cpnode restore --from-bucket on its empty data directory, either with --to %d, which loses the last %s "+
-		"and %s, or with --allow-missing-objects, which leaves those objects' records unreadable "+
+	return fmt.Errorf("nothing is restored, because the newest state is missing %s, the oldest from %s: start this node again once "+
+		"the store is complete, or run cpnode restore --from-bucket on its empty data directory, either with --to %d, "+
+		"which loses the last %s and %s, or with --allow-missing-objects, which leaves those objects' records unreadable "+
 		"unless repair.copy.url names a mirror's copy from which the cluster can repair the objects",
 		words.Counted(loss.Objects, "object"), since.Format(time.RFC3339), loss.Complete.Index,
 		back, words.Counted(loss.LaterOffsets, "offset"))

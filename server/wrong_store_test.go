@@ -62,7 +62,7 @@ func TestBrokerDoesNotFollowANodeThatLacksTheClaim(t *testing.T) {
 		c := stoppedOwner(t, objectstore.WithPrefix(bucket, "prod/"))
 		c.Objects = objectstore.WithPrefix(bucket, "prd/")
 		s := t.StartNode(c)
-		awaitUnready(t, s, "lacks its cluster's claim")
+		awaitUnready(t, s, "is missing its cluster's claim")
 		awaitMarker(t, s)
 		b := t.StartBroker(t.BrokerConfig(watchedConfig(t, c.Objects), s))
 		requireRejectsStore(t, b)
@@ -106,7 +106,7 @@ func TestNodeThatStartsDuringAnOutageChecksItsStoreAfterwards(t *testing.T) {
 		s := t.StartReadyNode(c)
 		produce(t, s, "small writes still work")
 		objects.repaired.Store(true)
-		awaitReason(t, s, "lacks its cluster's claim")
+		awaitReason(t, s, "is missing its cluster's claim")
 		require.NoError(t, s.Close())
 
 		objects = newUnreadableStore(right)

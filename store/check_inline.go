@@ -38,7 +38,7 @@ func (c *checker) checkInlineBatch(l *logCheck, b *Batch, bad func(string)) {
 	switch f := c.inline[b.FileID]; {
 	case f == nil:
 	case b.ByteOffset < 0 || b.ByteSize > f.bytes-b.ByteOffset:
-		bad("lies outside of its inline file")
+		bad("is outside its inline file")
 	case c.logByKey[l.key] != l || !slices.Contains(f.logs, l.key):
 		bad("is inline where nothing gathers it")
 	}

@@ -39,7 +39,7 @@ func (c *checker) recountFile(tx *ReadTx, id uint64, u *Usage) error {
 		return err
 	}
 	if !ok || !f.State.HasObject() || u.deleting != (f.State == FileDeleting) {
-		c.problem("file %d: its usage is that of another state", id)
+		c.problem("file %d: its usage is recorded for another state", id)
 	}
 	var batches, live int64
 	err = tx.BatchesInFile(id, func(_ LogKey, _ *Log, b *Batch) error {

@@ -71,5 +71,5 @@ func TestCheckFindsLostInlineBytes(t *testing.T) {
 	require.NoError(t, s.Close())
 	report, err := Check(s.Path())
 	require.NoError(t, err)
-	require.ErrorContains(t, report.Err(), "lies outside of its inline file")
+	require.ErrorContains(t, report.Err(), "is outside its inline file")
 }

@@ -46,7 +46,7 @@ func (tx *WriteTx) MoveBatch(l *Log, into Batch, nowMs int64) error {
 		prev = b
 	}
 	if r.bad || old.ID == 0 {
-		return corrupt(bucketBatches, r.key, "block does not decode, or lacks the batch to move")
+		return corrupt(bucketBatches, r.key, "block does not decode, or is missing the batch to move")
 	}
 	tx.putRaw(bucketBatches, r.key, block)
 	tx.meta.Digest.sub(batchHash(list, &old))

@@ -160,7 +160,7 @@ func sameControl(a, b store.MigrationControl) bool {
 }
 
 // errConflict is that of a step which was decided on an old state.
-var errConflict = errors.New("its migration has changed meanwhile; repeat the command")
+var errConflict = errors.New("its migration was changed concurrently; repeat the command")
 
 // retryConflicts repeats a command that a job got in the way of.
 func retryConflicts(command func() error) (err error) {

@@ -223,7 +223,7 @@ func TestClaimOnAMistypedPrefix(t *testing.T) {
 	c.while(func(_ *server.Server, at string) {
 		runSteps(t, []step{
 			{exitFailed, "n\n", "archive claim" + at, `owner of its object store prefix /.*/prd/\?`},
-			{exitFailed, "", "archive abandon --yes" + at, "not abandoned, .* lacks its cluster's claim.* archive claim --force"},
+			{exitFailed, "", "archive abandon --yes" + at, "not abandoned, .* is missing its cluster's claim.* archive claim --force"},
 			{exitFailed, "", "archive claim --yes" + at, "/prd/ is missing 2 of the 2 objects .* archive claim --force"},
 			{exitOK, "", "archive claim --yes --force" + at, "^warning: the store is missing 2 of the 2 objects.*\n.* owns .*/prd/\n"},
 		})
@@ -248,7 +248,7 @@ func TestClaimOnAForkSaysThatItCannotHelp(t *testing.T) {
 	c.config.Node.DataDir = old
 	c.while(func(_ *server.Server, at string) {
 		runSteps(t, []step{
-			{exitFailed, "", "worker run archiver" + at, "put back from a copy"},
+			{exitFailed, "", "worker run archiver" + at, "restored from a copy"},
 			{exitFailed, "", "archive claim --yes" + at, "a claim alone changes nothing: .* archive abandon"},
 			{exitOK, "", "archive status --object.store.url file://" + c.config.ObjectStore.Directory + "/prod", "FORKED"},
 			{exitOK, "", "archive abandon --yes" + at, "^warning: the archive may have records that are missing.*\n.*abandoned"},

@@ -200,7 +200,7 @@ func TestCheckObjectsDeletesNothingIfTheArchiveHasAnotherHistory(t *testing.T) {
 	w.put("fine", 512, time.Hour)
 	w.put("newer", 10, 48*time.Hour)
 	for name, reason := range map[string]string{
-		"segments/0000000000000001000-0000000000000001001-000000000000001": "the archive has entries that this cluster's log lacks",
+		"segments/0000000000000001000-0000000000000001001-000000000000001": "entries that are missing from this cluster's log",
 		"forked": "two copies of this cluster's data directories have run",
 	} {
 		key := ops.ArchivePrefix + status.ClusterID + "/" + name

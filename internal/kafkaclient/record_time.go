@@ -25,8 +25,8 @@ func (in *Input) timeOf(timestamp int64, copied bool) (time.Time, error) {
 	inSeconds := in.TimestampUnit == 0 && timestamp >= minSeconds && timestamp < maxSeconds
 	switch {
 	case inSeconds && !copied && in.config.expiry(time.Since(t)) != "":
-		return t, fmt.Errorf("timestamp: %d is %s in milliseconds, and retention may delete the record at once; use --timestamp-unit s "+
-			"if it counts seconds, or ms to keep it", timestamp, t.UTC().Format(time.DateOnly))
+		return t, fmt.Errorf("timestamp: %d is %s in milliseconds, and retention may delete the record immediately; "+
+			"use --timestamp-unit s if it counts seconds, or ms to keep it", timestamp, t.UTC().Format(time.DateOnly))
 	case inSeconds && !in.warnedOfTime:
 		in.warnedOfTime = true
 		in.Warn(fmt.Sprintf("the timestamp %d is in the year %d, and retention counts from then; "+

@@ -147,7 +147,7 @@ func (n *Node) NotReady(ctx context.Context) (reason string, err error) {
 	const limit = 4096
 	body, err := io.ReadAll(io.LimitReader(r.Body, limit))
 	if err != nil {
-		return "its answer breaks off: " + err.Error(), nil
+		return "its response is truncated: " + err.Error(), nil
 	}
 	return strings.TrimSpace(string(body)), nil
 }

@@ -38,7 +38,7 @@ const (
 	maxGreetingBytes = 512 << 10
 )
 
-var errUnknownKey = errors.New("the peer's key is not that of a known broker")
+var errUnknownKey = errors.New("the peer's key does not belong to a known broker")
 
 // Key identifies one run of a broker.
 type Key struct {

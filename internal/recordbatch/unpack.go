@@ -14,7 +14,7 @@ const (
 )
 
 // ErrOverBudget means that a batch is too large for Unpack. Stream and Portion can read it.
-var ErrOverBudget = errors.New("the records are too large to be held at once")
+var ErrOverBudget = errors.New("the records are too large to hold in memory")
 
 // Record is a stored record as consumers see it. Its bytes are valid until its Unpacker is used again.
 type Record struct {

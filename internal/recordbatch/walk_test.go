@@ -53,10 +53,10 @@ func TestAWalkerLeavesOutWhatIsTooLarge(t *testing.T) {
 		batch      Batch
 		key, value string
 	}{
-		"the value is left out":                {withLargeValue("x"), "k", ""},
-		"the key is left out":                  {withLargeKey("x"), "", "v"},
-		"the headers are left out: there are ": {withManyHeaders(), "k", "v"},
-		"the headers are left out: they have ": {between(largeHeader, "x", largeMebibytes, nil), "k", "v"},
+		"the value is omitted":                {withLargeValue("x"), "k", ""},
+		"the key is omitted":                  {withLargeKey("x"), "", "v"},
+		"the headers are omitted: there are ": {withManyHeaders(), "k", "v"},
+		"the headers are omitted: they have ": {between(largeHeader, "x", largeMebibytes, nil), "k", "v"},
 	} {
 		var all []Entry
 		require.Less(t, allocatedBy(func() { all = entriesOf(t, c.batch) }), uint64(MaxPartBytes), reason)

@@ -95,7 +95,7 @@ func (w *Walker) readPart(r *reader, end int64, name string, room *[]byte) (part
 	case length < 0 || r.err != nil:
 		return nil, true
 	case length > MaxPartBytes:
-		w.leaveOut("the %s is left out: it has %d bytes, and the limit is %d", name, length, MaxPartBytes)
+		w.leaveOut("the %s is omitted: it has %d bytes, and the limit is %d", name, length, MaxPartBytes)
 		r.skip(length)
 		return nil, false
 	}
@@ -109,9 +109,9 @@ func (w *Walker) readHeaders(r *reader, end int64) {
 	case size < 2*count:
 		r.malformed(wrongLength)
 	case count > MaxHeaders:
-		w.leaveOut("the headers are left out: there are %d, and the limit is %d", count, MaxHeaders)
+		w.leaveOut("the headers are omitted: there are %d, and the limit is %d", count, MaxHeaders)
 	case size > MaxPartBytes:
-		w.leaveOut("the headers are left out: they have %d bytes, and the limit is %d", size, MaxPartBytes)
+		w.leaveOut("the headers are omitted: they have %d bytes, and the limit is %d", size, MaxPartBytes)
 	case r.err == nil:
 		headers := reader{chunk: r.take(size, end, &w.headers)}
 		w.splitHeaders(&headers, count)

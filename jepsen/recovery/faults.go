@@ -26,7 +26,7 @@ func (s *scenario) healAndLoseDisks(ctx context.Context) {
 	must.Await(ctx, "the archive to catch up", func() bool {
 		status := g.status(ctx).Archive
 		// A new leader may notice before a replay does, and then stops archiving.
-		must.Hold(!strings.Contains(status.Problem, "entries that this cluster's log lacks"), "%s: %s", wrongReplay, status.Problem)
+		must.Hold(!strings.Contains(status.Problem, "missing from this cluster's log"), "%s: %s", wrongReplay, status.Problem)
 		return status.Problem == "" && status.ArchivedIndex > int64(index)
 	})
 	s.loseDisks(ctx)

@@ -24,7 +24,7 @@ const (
 // What a mirror logs.
 const (
 	saysStopped = `msg="the mirror has stopped"`
-	saysLost    = "objects are lost, damaged or unreadable at the source"
+	saysLost    = "objects are missing, corrupt or unreadable at the source"
 )
 
 // door is the mirrors' way to one of the stores.

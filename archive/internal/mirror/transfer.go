@@ -326,7 +326,7 @@ func (t *transfer) finish(cluster string, index uint64) (losses, error) {
 		named = append(named, n.Key)
 	}
 	if lost.count > 0 {
-		t.Logger.Error("objects are lost, damaged or unreadable at the source, so they are lost in the copy too; "+
+		t.Logger.Error("objects are missing, corrupt or unreadable at the source, so they are lost in the copy too; "+
 			"for files of tables, check table.store.url", "objects", lost.count, "first", named)
 	}
 	return lost, nil

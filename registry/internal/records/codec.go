@@ -176,7 +176,7 @@ func (r *Record) checkSchema() error {
 	s.RuleSet = OrNil(s.RuleSet)
 	switch {
 	case s.Subject != r.Subject || s.Version != r.Version:
-		return errors.New("its subject or version is not that of the key")
+		return errors.New("its subject or version does not match the key")
 	case s.Subject == "" || s.Version < 1 || s.ID < 0 || s.Text == "":
 		return errors.New("it is missing a subject, a version, an id or a schema")
 	case s.Type != "" && s.Type != "PROTOBUF" && s.Type != "JSON":

@@ -141,7 +141,7 @@ func (w *pageWalk) readPage(ref pageRef) (page []byte, problem string) {
 		return bad("does not exist")
 	}
 	if ref.depth > maxTreeDepth {
-		return bad("lies too deep")
+		return bad("is nested too deeply")
 	}
 	level := &w.levels[ref.depth]
 	page = level.buffer(w.meta.PageSize)
@@ -194,7 +194,7 @@ func (w *pageWalk) checkElements(page []byte, ref pageRef) (problem string) {
 	case !leaf && flags != boltBranchPage:
 		return bad("is neither branch nor leaf")
 	case end > len(page):
-		return bad("has more elements than room")
+		return bad("has more elements than fit")
 	case count == 0 && !(leaf && ref.root):
 		return bad("is empty")
 	}
@@ -205,7 +205,7 @@ func (w *pageWalk) checkElements(page []byte, ref pageRef) (problem string) {
 		el, size, ok := decodeElement(page, boltHeaderSize+i*boltElementSize, end, leaf)
 		switch {
 		case !ok:
-			return bad("element %d lies elsewhere", i)
+			return bad("element %d is at the wrong position", i)
 		case i > 0 && bytes.Compare(all[i-1].key, el.key) >= 0:
 			return bad("keys are not in order at element %d", i)
 		case ref.min != nil && bytes.Compare(el.key, ref.min) < 0, ref.max != nil && bytes.Compare(el.key, ref.max) >= 0:

@@ -96,7 +96,7 @@ func decimalOfStruct(from, to *datum.Type) conversion {
 			unscaled = base64Bytes(a, field, &unscaled)
 		}
 		if !scale.Present || !unscaled.Present {
-			return a.Lose(field, "lacks its scale or its value")
+			return a.Lose(field, "is missing its scale or its value")
 		}
 		return decimalOfBytes(a, field, unscaled.Bytes, scale.Int, to)
 	}

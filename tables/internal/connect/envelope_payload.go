@@ -206,7 +206,7 @@ func (n *node) scalar(text jsontext.Value, a *datum.Arena) datum.Value {
 		encoded, _ := unquote(text) // a replacement character fails base64 decoding anyway
 		return base64Bytes(a, n.field, new(datum.Bytes(encoded)))
 	}
-	return a.Lose(n.field, "has another type than its schema says")
+	return a.Lose(n.field, "does not have the type that its schema declares")
 }
 
 func (n *node) text(quoted jsontext.Value, a *datum.Arena) datum.Value {

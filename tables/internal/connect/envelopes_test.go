@@ -23,7 +23,7 @@ const connectDecimal = `"type":"bytes","name":"org.apache.kafka.connect.data.Dec
 
 var envelopeFields = []field{
 	{`"type":"boolean"`, `true`, "boolean", `true`, ""},
-	{`"type":"boolean"`, `[1]`, "boolean", `null`, "another type"},
+	{`"type":"boolean"`, `[1]`, "boolean", `null`, "does not have the type"},
 	{`"type":"int16"`, `-5`, "int", `-5`, ""},
 	{`"type":"int32"`, `2147483648`, "int", `null`, "32 bits"},
 	{`"type":"int64"`, `9007199254740993`, "long", `9007199254740993`, ""},

@@ -222,7 +222,7 @@ func TestJSONSchema(t *testing.T) {
 		{text, `"5.00"`, "decimal(20,2)", `null`, "base64"},
 		{strings.Replace(text, `"scale"`, `"other"`, 1), `"AfQ="`, "binary", `"AfQ="`, ""},
 		{variable, `{"scale": 1, "value": "AfQ="}`, "decimal(38,18)", `"50.000000000000000000"`, ""},
-		{variable, `{"value": "AfQ="}`, "decimal(38,18)", `null`, "lacks its scale"},
+		{variable, `{"value": "AfQ="}`, "decimal(38,18)", `null`, "is missing its scale"},
 		{`{"type": "integer", "title": "io.debezium.time.Date"}`, `1`, "date", `"1970-01-02"`, ""},
 		{`{"type": "integer", "title": "org.apache.kafka.connect.data.Timestamp"}`, `0`, "timestamptz", `"1970-01-01T00:00:00Z"`, ""},
 		{`{"type": "string", "connect.type": "bytes"}`, `"AfQ="`, "binary", `"AfQ="`, ""},

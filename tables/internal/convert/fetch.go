@@ -192,7 +192,7 @@ func (f *fetcher) readBatch(c *cursor, batch recordbatch.Batch, take takeFunc) (
 	if unreadable == nil || first > last {
 		return err
 	}
-	reason := fmt.Sprintf("offsets %d to %d are left out: %.300v", first, last, unreadable)
+	reason := fmt.Sprintf("offsets %d to %d are omitted: %.300v", first, last, unreadable)
 	return f.pass(c, &recordbatch.Entry{Offset: first, Timestamp: batch.MaxTimestamp(), LeftOut: reason}, take)
 }
 

@@ -174,10 +174,10 @@ func TestARowSaysWhatWasLeftOut(t *testing.T) {
 	require.True(t, slices.Equal([]any{"v", nil, string(large[:4<<20]), nil}, x.column("value")))
 	require.Equal(t, []any{false, false, false, false}, x.kafka("tombstone"))
 	reasons := x.kafka("error")
-	require.Contains(t, reasons[0], "the headers are left out: there are 1000000")
-	require.Contains(t, reasons[1], "the value is left out")
+	require.Contains(t, reasons[0], "the headers are omitted: there are 1000000")
+	require.Contains(t, reasons[1], "the value is omitted")
 	require.Nil(t, reasons[2])
-	require.Contains(t, reasons[3], "offsets 3 to 5 are left out")
+	require.Contains(t, reasons[3], "offsets 3 to 5 are omitted")
 }
 
 func TestManyRecordsThatGrowSpareTheirNeighbours(t *testing.T) {

@@ -41,7 +41,7 @@ func NewSwapper(
 
 // ReportMissing logs the optional methods that a worker's plane lacks.
 func ReportMissing(w *worker.Worker, check *optional.Check) {
-	check.Report(w.Logger, "the control plane lacks methods, so these features are disabled; a wrapper keeps them by embedding "+
+	check.Report(w.Logger, "the control plane is missing methods, so these features are disabled; a wrapper keeps them by embedding "+
 		"*api.Embedded or *api.Remote")
 }
 

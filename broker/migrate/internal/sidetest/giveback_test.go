@@ -201,7 +201,7 @@ func TestFormerLeaderCannotContinue(t *testing.T) {
 	topic, stale := r.here.Describe()
 	r.complete(nil)
 	config := giveback.Config{Plane: r.here.Embedded, Objects: r.here.Objects, Source: r.source.AsSource()}
-	require.ErrorContains(t, giveback.Run(t.Context(), config, topic, stale, nil), "the progress has changed")
+	require.ErrorContains(t, giveback.Run(t.Context(), config, topic, stale, nil), "the progress was changed")
 	r.requireAtSource("a b c")
 }
 

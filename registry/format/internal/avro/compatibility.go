@@ -79,7 +79,7 @@ func (c *comparison) anyBranch(reader, writer *node) compare.Problems {
 	if closest != nil {
 		return closest
 	}
-	return compare.Problemf("the reader's union lacks the writer's type %s", writer.label())
+	return compare.Problemf("the reader's union is missing the writer's type %s", writer.label())
 }
 
 func missingSymbols(reader, writer *node) (problems compare.Problems) {
@@ -88,7 +88,7 @@ func missingSymbols(reader, writer *node) (problems compare.Problems) {
 	}
 	for _, symbol := range writer.symbols {
 		if _, ok := reader.ordinals[symbol]; !ok {
-			problems.Addf("", "the reader's enum %s lacks the symbol %s, and has no default", reader.name, symbol)
+			problems.Addf("", "the reader's enum %s is missing the symbol %s, and has no default", reader.name, symbol)
 		}
 	}
 	return problems
@@ -100,7 +100,7 @@ func (c *comparison) fields(reader, writer *node) (problems compare.Problems) {
 		if written := writer.fieldFor(f); written != nil {
 			problems.Add(f.name, c.compare(f.typ, written))
 		} else if f.defaultValue == nil {
-			problems.Addf(f.name, "the writer lacks this field, and the reader has no default for it")
+			problems.Addf(f.name, "the writer does not have this field, and the reader has no default for it")
 		}
 	}
 	return problems

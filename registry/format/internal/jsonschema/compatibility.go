@@ -255,7 +255,7 @@ func (c *comparison) enum(reader, writer *subschema) (problems compare.Problems)
 	}
 	for _, value := range written {
 		if text := c.text(value); !allowed[text] {
-			problems.Addf("", "the reader's enum lacks the value %.100s", text)
+			problems.Addf("", "the reader's enum is missing the value %.100s", text)
 		}
 	}
 	return problems

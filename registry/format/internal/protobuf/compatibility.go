@@ -53,7 +53,7 @@ func (c *comparison) messages(readers, writers protoreflect.MessageDescriptors) 
 		case writer.IsMapEntry(): // compared with its field
 		case strings.HasSuffix(name, enumScope): // no text declares it
 		case reader == nil:
-			problems.Addf(name, "the reader lacks this message")
+			problems.Addf(name, "the reader is missing this message")
 		default:
 			problems.Add(name, c.Compare(reader, writer, c.fields))
 			problems.Add(name, c.messages(reader.Messages(), writer.Messages()))
@@ -91,9 +91,9 @@ func (c *comparison) fields(reader, writer message) (problems compare.Problems) 
 		switch {
 		case read[w.Number()] != nil:
 		case required(w):
-			problems.Addf(string(w.Name()), "the reader lacks the required field %d", w.Number())
+			problems.Addf(string(w.Name()), "the reader is missing the required field %d", w.Number())
 		case inOneof(w) && kept[w.ContainingOneof().Name()]:
-			problems.Addf(string(w.Name()), "the reader lacks field %d of oneof %s", w.Number(), w.ContainingOneof().Name())
+			problems.Addf(string(w.Name()), "the reader is missing field %d of oneof %s", w.Number(), w.ContainingOneof().Name())
 		}
 	}
 	for i := range reader.Oneofs().Len() {

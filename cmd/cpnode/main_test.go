@@ -155,9 +155,11 @@ func TestNothingListens(t *testing.T) {
 	t.Parallel()
 	addr, err := loopback.FreeAddr()
 	require.NoError(t, err)
-	r := cpnode(t, "topic", "list", "--endpoints", "http://"+addr)
-	require.Equal(t, exitFailed, r.code)
-	require.Equal(t, "cpnode: nothing is listening at "+addr+": is the node running? (use --endpoints for other nodes)\n", r.stderr)
+	for _, command := range [][]string{{"topic", "list"}, {"cluster", "ready"}} {
+		r := cpnode(t, append(command, "--endpoints", "http://"+addr)...)
+		require.Equal(t, exitFailed, r.code)
+		require.Equal(t, "cpnode: nothing is listening at "+addr+": is the node running? (use --endpoints for other nodes)\n", r.stderr)
+	}
 	require.Contains(t, cpnode(t, "topic", "list", "--endpoints", "http://none.invalid:1").stderr,
 		"no node is reachable: lookup none.invalid")
 }

@@ -114,6 +114,9 @@ func TestNodeSaysWhereItIsAndWhenItIsReady(t *testing.T) {
 	}))
 	require.Contains(t, said, "not part of a cluster yet: ")
 	require.Contains(t, said, "start it there, or correct the peers")
+	unready := cpnode(t, "cluster", "ready", "--endpoints", first.URL())
+	require.Equal(t, exitFailed, unready.code)
+	require.Contains(t, unready.stderr, "not part of a cluster yet: ")
 	var log []byte
 	require.NoError(t, nodes.Eventually(t.Context(), "the log to say where it is", func() (bool, error) {
 		log, err = os.ReadFile(first.Log)

@@ -53,10 +53,10 @@ func checkReady(ctx context.Context, client *http.Client, endpoint string) error
 	}
 	response, err := client.Do(request)
 	if err != nil {
-		return err
+		return cmp.Or(connection.ExplainUnreached(err), err)
 	}
 	defer func() { _ = response.Body.Close() }()
-	body, _ := io.ReadAll(io.LimitReader(response.Body, maxReasonBytes)) // a body that breaks off is not that of a ready node
+	body, _ := io.ReadAll(io.LimitReader(response.Body, maxReasonBytes)) // a truncated body fails the comparison below
 	reason := strings.TrimSpace(string(body))
 	switch {
 	case response.StatusCode != http.StatusOK:

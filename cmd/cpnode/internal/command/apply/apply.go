@@ -51,9 +51,10 @@ directory, are treated as one file.
 
 Nothing is deleted without --prune, and pruning a group deletes only its config. Pruning
 skips administrators, the users of this command and of brokers, _schemas, the internal
-topics of Streams and Connect, and topics that begin with __ or are being migrated. If a
-topic would retain fewer records, nothing is changed without --shorten-retention. If a
-prune has moved a declared topic to the trash, --prune topics requires --if-deleted.`,
+topics of Streams and Connect, topics that begin with __, and the topics and groups that
+are being migrated. If a topic would retain fewer records, nothing is changed without
+--shorten-retention. If a prune has moved a declared topic to the trash, --prune topics
+requires --if-deleted.`,
 		Example: `  cpnode apply -f cluster.yaml --dry-run
   cpnode apply -f cluster.yaml --prune acls,quotas --yes
   cpnode apply -f users.yaml -f teams/ --prune topics --if-deleted restore`,

@@ -80,7 +80,8 @@ func (d *Directory) file(key string) (fs.FileInfo, error) {
 		return nil, err
 	}
 	info, err := d.root.Lstat(key)
-	if missing(err) || err == nil && !info.Mode().IsRegular() {
+	err = d.explainMissing(err)
+	if missing(err) || (err == nil && !info.Mode().IsRegular()) {
 		err = fmt.Errorf("%q: %w", key, ErrNotFound)
 	}
 	return info, err
@@ -89,6 +90,33 @@ func (d *Directory) file(key string) (fs.FileInfo, error) {
 // missing reports whether err means that the path does not exist, including a parent that is a file.
 func missing(err error) bool {
 	return errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR)
+}
+
+// explainMissing replaces the error of a missing path if the store's own directory was deleted. The process still holds the deleted
+// directory, in which every path is missing. The objects must not be reported as lost, because a copy of the directory may be in place.
+func (d *Directory) explainMissing(err error) error {
+	if !missing(err) || !d.isDeleted() {
+		return err
+	}
+	return &Error{
+		Cause: CauseNoBucket,
+		Check: "that the directory is back with its objects, and then restart this process",
+		Err:   fmt.Errorf("%s was deleted after this process opened it", d.root.Name()),
+	}
+}
+
+// isDeleted reports whether the open directory has no name in the file system any more.
+func (d *Directory) isDeleted() bool {
+	opened, err := d.root.Stat(".")
+	if err != nil {
+		return missing(err)
+	}
+	if stat, ok := opened.Sys().(*syscall.Stat_t); !ok || stat.Nlink > 0 {
+		return false
+	}
+	// Some network file systems report no links for any directory.
+	named, err := os.Stat(d.root.Name())
+	return err != nil || !os.SameFile(opened, named)
 }
 
 func object(key string, info fs.FileInfo) Object {
@@ -123,7 +151,7 @@ func (d *Directory) Put(ctx context.Context, key string, body io.Reader, size in
 	parent, beside := path.Dir(key), path.Join(incoming, rand.Text())
 	f, err := d.create(beside, parent)
 	if err != nil {
-		return err
+		return d.explainMissing(err)
 	}
 	written, err := io.Copy(f, body)
 	if err == nil && written != size {

@@ -26,7 +26,7 @@ type listing struct {
 // walk lists dir, which ends in a slash or is empty for the root. more is false once fn has stopped the listing.
 func (l *listing) walk(ctx context.Context, dir string) (more bool, err error) {
 	names, err := l.store.names(dir)
-	if missing(err) {
+	if err = l.store.explainMissing(err); missing(err) {
 		return true, nil
 	}
 	if err != nil {

@@ -93,3 +93,30 @@ func TestDirectoryPartialFailure(t *testing.T) {
 	require.NoError(t, errs[2])
 	require.Empty(t, list(t, s, "", "", 10))
 }
+
+// TestDeletedDirectoryHasNoMissingObjects replaces the directory with a copy, as an operator does who restores a backup.
+func TestDeletedDirectoryHasNoMissingObjects(t *testing.T) {
+	t.Parallel()
+	dir := filepath.Join(t.TempDir(), "store")
+	require.NoError(t, os.Mkdir(dir, 0o700))
+	s := openDirectory(t, dir)
+	put(t, s, "a/b", "x")
+	require.NoError(t, os.CopyFS(dir+".copy", os.DirFS(dir)))
+	require.NoError(t, os.RemoveAll(dir))
+	require.NoError(t, os.Rename(dir+".copy", dir))
+
+	_, statErr := s.Stat(t.Context(), "a/b")
+	_, getErr := s.Get(t.Context(), "a/b")
+	for request, err := range map[string]error{
+		"stat":   statErr,
+		"get":    getErr,
+		"put":    s.Put(t.Context(), "a/c", strings.NewReader("y"), 1),
+		"list":   s.List(t.Context(), "", "", func(objectstore.Object) bool { return true }),
+		"delete": s.Delete(t.Context(), []string{"a/b"})[0],
+	} {
+		require.ErrorContains(t, err, "was deleted after this process opened it", request)
+		require.Equal(t, objectstore.CauseNoBucket, objectstore.CauseOf(err), request)
+		require.NotErrorIs(t, err, objectstore.ErrNotFound, request)
+	}
+	require.Equal(t, []string{"a/b"}, list(t, openDirectory(t, dir), "", "", 10))
+}

@@ -102,7 +102,7 @@ func problemCases() map[problem.Code]problemCase {
 	add("objects_lost", status{Objects: ObjectsStatus{Lost: []Damage{{}}}}, "1 object cannot be read", "files give-up")
 	add("objects_repaired", status{Objects: ObjectsStatus{Repairs: []ObjectRepair{{}}}}, "were repaired", "lifecycle rules")
 	add("repair_copy_unusable", status{Objects: ObjectsStatus{CopyProblem: "denied"}}, "cannot be used", "repair.copy.url")
-	add("objects_in_other_store", status{StrandedObjects: []StrandedObjects{{Name: "x"}}}, "another object store", "--from URL")
+	add("objects_in_other_store", status{StrandedObjects: []StrandedObjects{{Name: "x"}}}, "recent uploads are missing", "--from URL")
 	add("scrub_lagging", status{Scrub: ScrubStatus{IsBehind: true}}, "scrub", "scrub.period.ms")
 	return cases
 }

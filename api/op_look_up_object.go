@@ -58,5 +58,5 @@ func (s *StrandedObjects) finding() Finding {
 	if s.IsNode {
 		writer = "node " + s.Name
 	}
-	return newFinding(problem.ObjectsInOtherStore, "", writer+" has uploaded these objects where other brokers cannot read them: "+keys)
+	return newFinding(problem.ObjectsInOtherStore, "", writer+" has uploaded these objects, but other brokers cannot find them: "+keys)
 }

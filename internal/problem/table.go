@@ -153,11 +153,11 @@ var (
 	ObjectsLost = define("objects_lost", degraded, "{} cannot be read",
 		"Run `cpnode archive repair` with a mirror's copy. "+
 			"If records are lost in every copy, `cpnode files give-up` lets consumers continue.")
-	ObjectsInOtherStore = define("objects_in_other_store", degraded, "some records are stored only in another object store",
-		"Run `cpnode archive repair --from URL` with the store that the writer's endpoint led to, such as a replica. "+
+	ObjectsInOtherStore = define("objects_in_other_store", degraded, "recent uploads are missing from the cluster's object store",
+		"The objects were uploaded to another object store, such as a replica, or were deleted soon after their upload. "+
+			"Run `cpnode archive repair --from URL` with that other store, or with a mirror's copy. "+
 			"Consumers may wait at those records until then. The list can still grow, and a restart of the writer clears it, "+
 			"so keep the other store until `cpnode check --objects` finds nothing missing. "+
-			"If there is no other store, the objects were deleted soon after their upload, so use a mirror's copy. "+
 			"After the records were merged, deleted or given up, this problem remains until the objects' grace period ends.")
 	ObjectsRepaired = define("objects_repaired", info, "objects were repaired from the copy",
 		"Find out why the store has lost the objects: check its disks, its logs and the bucket's lifecycle rules.")

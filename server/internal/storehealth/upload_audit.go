@@ -222,7 +222,7 @@ func (a *uploadAudit) lookUpSuspects(ctx context.Context, isSearch bool) {
 // strand marks an upload as stranded, logs the key, and keeps the upload for reports and rechecks, up to maxStranded.
 func (a *uploadAudit) strand(u *upload) {
 	u.state = stranded
-	a.logger.Error("an object is stored only in another store; copy it to the cluster's bucket", "key", u.key)
+	a.logger.Error("an uploaded object is missing from the cluster's bucket; it was stored elsewhere, or deleted", "key", u.key)
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if len(a.stranded) < maxStranded {

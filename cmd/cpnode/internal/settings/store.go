@@ -47,9 +47,12 @@ func LoadStore(cmd *cobra.Command) (*config.Loaded, error) {
 	if err != nil {
 		return nil, cli.Usage(err)
 	}
-	if t := l.ObjectStore.Type; t == server.NoObjectStore || t == objectstore.TypeMemory {
-		return nil, cli.Usagef("object.store.type: %q has no objects to check; configure the object store as for serve, with "+
-			"flags, environment or --config", t)
+	const remedy = "add --config with a node's configuration file, or --object.store.url"
+	switch l.ObjectStore.Type {
+	case server.NoObjectStore:
+		return nil, cli.Usagef("object.store.type: no object store is configured, and this command accesses the store directly; " + remedy)
+	case objectstore.TypeMemory:
+		return nil, cli.Usagef("object.store.type: this command cannot access the memory of another process; " + remedy)
 	}
 	return l, nil
 }

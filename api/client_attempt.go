@@ -138,7 +138,7 @@ func (c *Client) decodeResponse(cl *call, resp *http.Response, body []byte) (any
 	}
 	if !isFromNode {
 		return nil, Info{},
-			noResponseError(cl, fmt.Errorf("status %d from %s, which is not a cpnode server", resp.StatusCode, resp.Request.URL.Host))
+			noResponseError(cl, fmt.Errorf("status %d from %s, which is not a control plane node", resp.StatusCode, resp.Request.URL.Host))
 	}
 	if cl.plainJSON && resp.StatusCode == http.StatusOK {
 		response := cl.verb.newResponse()

@@ -231,7 +231,7 @@ func TestAnswerOfAProxyTellsNothing(t *testing.T) {
 	c := newClient(t, DefaultClientConfig(proxy.URL))
 	_, err := c.DeleteRecords(t.Context(), &ops.DeleteRecordsRequest{})
 	requireCode(t, err, ops.OutcomeUnknown)
-	require.ErrorContains(t, err, "which is not a cpnode server")
+	require.ErrorContains(t, err, "which is not a control plane node")
 }
 
 func TestClientBoundsAnswers(t *testing.T) {

@@ -169,7 +169,8 @@ func (r *Remote) requestFeed(ctx context.Context, endpoint int, method, query st
 func feedError(resp *http.Response) error {
 	host := resp.Request.URL.Host
 	if resp.Header.Get(protocol.HeaderNode) == "" {
-		return fmt.Errorf("%w: status %d from %s, which is not a cpnode server; check the endpoints", errUnreachable, resp.StatusCode, host)
+		return fmt.Errorf("%w: status %d from %s, which is not a control plane node; check the endpoints",
+			errUnreachable, resp.StatusCode, host)
 	}
 	if resp.StatusCode == http.StatusOK {
 		return nil

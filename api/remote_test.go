@@ -79,7 +79,7 @@ func TestRemoteSaysWhyItIsNotReady(t *testing.T) {
 		gone.Close()
 		for text, endpoints := range map[string][]string{
 			"is unreachable":      {gone.URL},
-			"not a cpnode server": {stranger.URL},
+			"not a control plane node": {stranger.URL},
 			"upgrade all nodes, then run cpnode cluster upgrade": {gone.URL, old.URL},
 		} {
 			r := remoteAt(t, "", endpoints...)

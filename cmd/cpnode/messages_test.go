@@ -15,10 +15,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/cpnode/cpnode/access"
+	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/cli"
+	"github.com/cpnode/cpnode/cmd/cpnode/internal/connection"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/demo"
 	nodes "github.com/cpnode/cpnode/internal/localcluster"
 	"github.com/cpnode/cpnode/internal/release"
+	"github.com/cpnode/cpnode/ops"
 )
 
 // Who finds nothing is told what there is none of, and how to get some; who is refused is
@@ -69,9 +72,11 @@ func TestNoNodeAnswers(t *testing.T) {
 	r := cpnode(t, "cluster", "status", "--endpoints", other.URL)
 	require.Equal(t, exitFailed, r.code)
 	require.Equal(t, "cpnode: no response: status 404 from "+strings.TrimPrefix(other.URL, "http://")+
-		", which is not a cpnode server (use --endpoints for other nodes)\n", r.stderr)
+		", which is not a control plane node (use --endpoints for other nodes)\n", r.stderr)
 	r = cpnode(t, "purge", "run", "--endpoints", other.URL)
 	require.Contains(t, r.stderr, "OUTCOME_UNKNOWN: ", "what may have been done stays said")
+	timedOut := &api.NoAnswerError{Code: ops.NoLeader, Cause: context.DeadlineExceeded}
+	require.ErrorContains(t, connection.ExplainNoAnswer(timedOut), "the cluster may have no leader")
 }
 
 // A backup asks one endpoint after the other, and tells of each why it gave none.
@@ -85,6 +90,7 @@ func TestBackupTellsOfEachEndpoint(t *testing.T) {
 	r := cpnode(t, "backup", file, "--stale", "--endpoints", dropping.URL+","+other.URL)
 	require.Equal(t, exitFailed, r.code)
 	require.Contains(t, r.stderr, `cpnode: no response: Get "`+dropping.URL)
+	require.Contains(t, r.stderr, "not Kafka or Raft addresses")
 	require.Contains(t, r.stderr, "status 404")
 	r = cpnode(t, "backup", file, "--endpoints", other.URL)
 	require.Contains(t, r.stderr, "cpnode: no response: status 404")

@@ -1,9 +1,11 @@
 package connection
 
 import (
+	"context"
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"strings"
 	"syscall"
@@ -11,12 +13,12 @@ import (
 	"github.com/cpnode/cpnode/access/oauth"
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/cmd/cpnode/config"
+	"github.com/cpnode/cpnode/cmd/cpnode/internal/cli"
 	"github.com/cpnode/cpnode/ops"
 )
 
-// ExplainNoAnswer says what a person wants to know when no node has answered; other
-// errors, and those of a write that may have been carried out, are left as they are. What is
-// wrapped around a missing answer is dropped, so call it before adding words of your own.
+// ExplainNoAnswer adds the likely cause and a remedy to the error of a request to which no node has responded. Other errors, and the
+// errors of a write that may have been executed, are returned unchanged. Text that wraps the error is dropped, so add context afterwards.
 func ExplainNoAnswer(err error) error {
 	if IsProviderOutage(err) {
 		return fmt.Errorf("%w; try again when the provider is available, or log in with a password", oauth.ErrNoKeys)
@@ -28,7 +30,18 @@ func ExplainNoAnswer(err error) error {
 	if why := ExplainUnreached(silent.Cause); why != nil {
 		return why
 	}
-	return fmt.Errorf("no response: %w (use --endpoints for other nodes)", silent.Cause)
+	return fmt.Errorf("no response: %w (%s)", silent.Cause, adviceForSilence(silent.Cause))
+}
+
+// adviceForSilence returns what to check after a request has reached a server, and no node has responded.
+func adviceForSilence(cause error) string {
+	switch {
+	case errors.Is(cause, context.DeadlineExceeded):
+		return "a node may hang, or the cluster may have no leader: run " + cli.Program + " cluster status, with all nodes in --endpoints"
+	case errors.Is(cause, io.EOF), errors.Is(cause, syscall.ECONNRESET):
+		return "the server closed the connection: --endpoints takes the HTTP addresses of nodes, not Kafka or Raft addresses"
+	}
+	return "use --endpoints for other nodes"
 }
 
 // IsProviderOutage reports whether a node could not verify an OAuth token. It says so with the code NO_LEADER, since that is one on

@@ -125,6 +125,7 @@ func (g *guardedNode) testDeadLetters(t *testing.T) {
 		{exitFailed, "", "topic resend t-failing -p 1 --offset 2 -y" + g.admin, "there is no record at offset 2"},
 		{exitFailed, "", "topic resend t-failing -p 1 --offset 0 --to t-typo -y" + g.admin, "topic t-typo does not exist"},
 		{exitUsage, "", "topic resend t-failing --offset 0" + g.admin, "are required"},
+		{exitFailed, "", "topic consume t-failing --group g-failing -n 1" + g.reader, "use --share-group for a share group"},
 		{exitUsage, "", "topic consume t-failing --share-group g-failing -e" + g.reader, "--share-group, --exit"},
 	})
 	require.Contains(t, typing(t, exitOK, "", "topic consume t-failing --share-group g-failing -n 1 -o json"+g.reader), job)

@@ -265,6 +265,9 @@ func (r *consumer) fetchError(fetches kgo.Fetches) error {
 			r.Warn(f.Err.Error())
 		case errors.Is(f.Err, kerr.UnknownTopicID), errors.Is(f.Err, kerr.UnknownTopicOrPartition):
 			return fmt.Errorf("topic %s was deleted", r.Topic)
+		case errors.Is(f.Err, kerr.InconsistentGroupProtocol):
+			return fmt.Errorf("group %s is of another type, or its members use another assignor; "+
+				"use --share-group for a share group, or choose another group: %w", r.Group, f.Err)
 		case transient(f.Err):
 			if err := r.endure(&r.pollOutage, f.Err); err != nil {
 				return err

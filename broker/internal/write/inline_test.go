@@ -287,7 +287,7 @@ func TestRecordsWithoutAcksWaitForAStoreThatHasRecovered(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newInlineWriter()
 		l.withoutAcks = true
-		l.timeout = time.Minute
+		l.timeout = 38 * time.Second // the last uploads start so near their deadline that the window would drop records with acks
 		recovers := time.Now().Add(30 * time.Second)
 		l.store.takes = func(int) time.Duration {
 			if time.Now().Before(recovers) {

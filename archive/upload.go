@@ -71,11 +71,13 @@ func (w *writer) collect(ctx context.Context) error {
 		w.pending.DigestIndex = committed.AppliedIndex
 		w.pending.Digest = committed.Digest
 	}
-	// The segment's first restorable change sets the deadline for the upload.
+	// The segment's first restorable change sets the deadline for the upload. The change may have been committed right after the previous
+	// read, which is long ago if the object store is slow. The upload may begin one poll after the deadline.
 	if w.pending.Changes && !hadChanges {
-		w.putBy = time.Now().Add(w.config.Interval - 2*pollInterval) // the change may have waited for one poll, and may wait for another
+		w.putBy = w.readAt.Add(w.config.Interval - pollInterval)
 		w.health.fallBehind()
 	}
+	w.readAt = readAt
 	w.backlog = w.next <= committed.AppliedIndex
 	if errors.Is(err, raftnode.ErrCompacted) {
 		return w.skipTo(ctx, committed.AppliedIndex)

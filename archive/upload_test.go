@@ -104,3 +104,27 @@ func TestTheLagCountsChangesThatWereMadeDuringAnUpload(t *testing.T) {
 		require.GreaterOrEqual(t, n.status().LagMs, age)
 	})
 }
+
+func TestAChangeDuringASlowUploadDoesNotWaitForAnotherInterval(t *testing.T) {
+	simtime.Run(t, func(t *testing.T) {
+		const interval = 5 * time.Second
+		objects := newBucket()
+		n := startOwner(t, objects, func(c *server.Config) { c.Archive.Interval = interval })
+		n.mustRun("archiver")
+		began := make(chan struct{}, 10)
+		objects.hook(func(verb, key string) error {
+			if verb == "put" && strings.Contains(key, "/segments/") {
+				began <- struct{}{}
+				time.Sleep(interval - time.Second)
+			}
+			return nil
+		})
+		n.mustWrite()
+		<-began
+		n.mustWrite()
+		written := time.Now()
+		<-began
+		require.LessOrEqual(t, time.Since(written), interval)
+		objects.hook(nil)
+	})
+}

@@ -44,6 +44,7 @@ type writer struct {
 	queued  []encodedSegment // full segments that precede pending and are not archived yet
 	pending layout.PendingSegment
 	putBy   time.Time // when pending is due, if it has changes
+	readAt  time.Time // when the Raft log was last read
 	backlog bool      // more entries are committed than fit into pending
 
 	baseDue   bool
@@ -66,7 +67,7 @@ type baseUpload struct {
 // newWriter lists and checks the archive, and returns a writer that continues after the archive's last entry (the tail). If the archive is
 // empty, the writer starts after the committed index.
 func newWriter(ctx context.Context, t *term, owner layout.Owner) (*writer, error) {
-	w := &writer{term: t, owner: owner}
+	w := &writer{term: t, owner: owner, readAt: time.Now()}
 	if err := w.list(ctx); err != nil {
 		return nil, err
 	}

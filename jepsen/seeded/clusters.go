@@ -37,7 +37,7 @@ var simulatedBugs = []mutation.Row{
 		withFeature("offsets-feed", "the offsets feed differs from the state")},
 	{"simulated: a task has two active owners", "broker/group/streams_tasks.go",
 		"return others == 0 && s.owners[p.Log()] == nil", "return others == 0",
-		withFeature("streams-groups", "a task has two active owners")},
+		withFeature("streams-groups", "a task has two active owners|a replaced member has committed an offset: the streams member")},
 	{"simulated: a fenced stream thread commits an offset", "broker/group/streams_tasks.go",
 		"return !s.mayCommit(m, r.Generation, active)", "return r.Generation > m.Epoch",
 		withFeature("streams-groups", "an offset from a fenced member")},

@@ -59,7 +59,7 @@ type Notes struct {
 
 // NotesOf returns the table.column.types declarations that are not in effect, and the number of offsets that the topic had already deleted
 // when the table was created. A waiting declaration takes effect only with a rewrite, and an unmatched declaration names a field that has
-// had no value. metadata is what the catalog serves for the table, and config is the table's config.
+// no column. metadata is what the catalog serves for the table, and config is the table's config.
 func NotesOf(metadata []byte, config map[string]string) (notes Notes, _ error) {
 	var served struct {
 		Properties map[string]string `json:"properties"`

@@ -76,8 +76,9 @@ func (f *follower) roundBytes(backlog Backlog) (maxBytes, memory int64) {
 	return maxBytes, maxBytes + min(expansion*backlog.Bytes, workBytes)
 }
 
-// tryRound runs and commits a round. If the round would split an integer field by adding a column for fractions, tryRound commits nothing
-// and returns a join: the rewrite of the stored files with a single column of doubles.
+// tryRound runs and commits a round. If the round would split an integer field by adding a column for fractions, and the stored integer
+// column can be converted automatically (see splitsToJoin), tryRound commits nothing and returns a join: the rewrite of the stored files
+// with a single column of doubles.
 func (f *follower) tryRound(ctx context.Context, v *view) (join *numberJoin, _ error) {
 	maxBytes, memory := f.roundBytes(v.backlog)
 	err := f.withMemory(ctx, memory, func() error {

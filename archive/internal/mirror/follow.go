@@ -38,9 +38,9 @@ type fetchedSegment struct {
 
 func (m *mirror) scratchPath() string { return m.dir.file(stateFile) }
 
-// resume replays the copy's archive into the scratch state, to find where the copy ends. The copy always has all objects of the copy's
-// newest state, so the mirror is then in step. The note supplies the initial values of the lag and lost-object metrics. If the copy cannot
-// be replayed, the mirror is behind.
+// resume replays the copy's archive into the scratch state, to find where the copy ends. The objects of a state, except lost objects, are
+// copied before the state is published, so the mirror is then in step. The note supplies the initial values of the lag and lost-object
+// metrics. If the copy cannot be replayed, the mirror is behind.
 func (m *mirror) resume(ctx context.Context) error {
 	note, err := m.target.ReadNote(ctx)
 	if err != nil {

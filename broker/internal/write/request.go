@@ -75,8 +75,9 @@ func (w *Writer) Add(s *Sender, batches []*Batch) (delay time.Duration) {
 	return delay
 }
 
-// rejection returns the error with which a batch is rejected on arrival, or nil. A batch is rejected if the writer is suspended or stopped,
-// or if the batch continues the sequence of a batch whose upload failed. The caller holds w.mu, as for accept.
+// rejection returns the error with which a batch is rejected on arrival, or nil. A batch is rejected if the writer has stopped, if the
+// writer is suspended and the batch does not have acks=0, or if the batch continues the sequence of a batch whose upload failed. The caller
+// holds w.mu, as for accept.
 func (w *Writer) rejection(b *Batch) *kerr.Error {
 	switch {
 	case !w.mayStore(b):

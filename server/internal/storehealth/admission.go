@@ -79,9 +79,9 @@ type survey struct {
 func vouches(node raftnode.MemberStore) bool { return node.Token != "" && !node.Mismatch }
 
 // decide returns the node's next admission state, following the table in DESIGN.md. s.sharing lists the nodes whose markers were found in
-// this node's store, s.differing the nodes whose markers are missing, and s.silent the nodes that did not respond. s.pending counts the
-// nodes without a reported marker, and mayWait means that the wait for their markers has not timed out. The state unchecked allows no
-// uploads. isCertain is false if further surveys must confirm the result.
+// this node's store, s.differing the nodes whose markers are missing or have another token, and s.silent the nodes that did not respond.
+// s.pending counts the nodes whose markers are still expected, and mayWait means that the wait for their markers has not timed out. The
+// state unchecked allows no uploads. isCertain is false if further surveys must confirm the result.
 func (s *survey) decide(current admission, mayWait bool) (next admission, isCertain bool) {
 	if slices.ContainsFunc(s.sharing, vouches) {
 		return admission{state: admitted}, true
@@ -187,8 +187,8 @@ func (a *nodeAdmission) publish(current admission, found *survey) {
 }
 
 // survey requests the other nodes' reports and looks for their markers in this node's store. Unless all markers are found, survey also
-// looks for the cluster's claim. s.sharing lists the nodes whose markers were found, and s.pending counts the nodes that have not reported
-// a marker.
+// looks for the cluster's claim. s.sharing lists the nodes whose markers were found, and s.pending counts the nodes that did not respond,
+// or reported neither a marker nor a problem.
 func (a *nodeAdmission) survey(ctx context.Context) *survey {
 	timeout := surveyTimeout
 	if a.Compared() { // uploads may wait for this survey, so it must also succeed on a slow store

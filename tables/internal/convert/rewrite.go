@@ -49,9 +49,9 @@ func BeginRewrite(ctx context.Context, job *Job) (*columns.Schema, error) {
 	return schema.BeginRewrite(plan), nil
 }
 
-// Rewrite rewrites the file of each entry in job.Schema, which must come from BeginRewrite. A row that has kept the raw record value,
-// because of an error or a missing schema, is decoded with the current configs. If areLast is set, no other files remain, and the result's
-// schema omits the columns that the rewrite has replaced.
+// Rewrite copies the files of the given entries to the schema job.Schema, which must come from BeginRewrite. A row that has kept the raw
+// record value, because of an error or a missing schema, is decoded with the current configs. If areLast is set, no other files remain, and
+// the result's schema omits the columns that the rewrite has replaced.
 func Rewrite(ctx context.Context, job *Job, entries []iceberg.Entry, areLast bool) (*Result, error) {
 	// Decode without the columns that declared columns replace, so that numbers reach the declared columns with all digits.
 	decoding := *job

@@ -93,8 +93,12 @@ func (s Store) CountRows(ctx context.Context, t *ops.TableInfo, r *ops.EraseTabl
 	}, err
 }
 
-// CountOtherSpellings is like CountRows, but searches the fields whose names differ from the request's columns only in case or word
-// separators, such as userId and user_id. The result's Columns lists the paths of the matching fields.
+// CountOtherSpellings counts the rows that hold a value to erase under another spelling of the request's columns, such as userId for
+// user_id. Spellings differ only in case or word separators. The count warns the user about rows that the erasure would miss.
+//
+// A call stops after a few seconds. after is empty at first, and then the previous result's Next, until Next is empty. r.Digests holds the
+// hashes of the values to erase, and the result's ByDigest has a row count for each hash. Columns lists the paths of the other spellings.
+// HistoryThrough is the time of the last snapshot that erasing these rows would expire, in Unix ms, or 0.
 func (s Store) CountOtherSpellings(ctx context.Context, t *ops.TableInfo, r *ops.EraseTableRowsRequest, after string) (*RowCount, error) {
 	c, err := s.newCounter(ctx, t, after)
 	if err != nil {

@@ -158,14 +158,16 @@ func (c *consumerGroup) saveSilentMembers(now time.Time) {
 	}
 }
 
-// storeSilence stores a classic group periodically while a loaded member has not been heard from, and once more after all members have been
-// heard from.
+// storeSilence stores a classic group periodically while a loaded member has not been heard from, so that the next coordinator continues
+// the member's session timeout instead of restarting the timeout. Once all members have been heard from, one more write clears the stored
+// silence.
 func (g *group) storeSilence(now time.Time) {
 	silent := false
 	for _, m := range g.members {
 		silent = silent || m.unheard
 	}
-	// In CompletingRebalance, the group is stored later together with its assignment, after the earlier commits.
+	// In CompletingRebalance, assign stores the group together with the new assignment. That write must wait for pending offset commits, so
+	// that a partition's new owner sees the last committed offset.
 	if (silent || g.silenceStored) && (g.phase == stable || g.phase == preparing) {
 		g.store(nil)
 	}

@@ -43,7 +43,8 @@ func (s *Survey) RunOnObjects(ctx context.Context) ([]Finding, error) { return s
 
 // run surveys the data objects if withObjects is set, and the tables for which isWanted returns true. A nil isWanted skips all tables.
 func (s *Survey) run(ctx context.Context, withObjects bool, isWanted func(*store.Table) bool) ([]Finding, error) {
-	// Objects that the leader has found to be lost, according to the status or the stored checkpoint, are always downloaded.
+	// Objects that the leader has found to be lost are always downloaded. The leader reports these objects in its status response
+	// (Objects.Lost, and the first few in Scrub.First), and in the stored checkpoint.
 	scrubbed, err := readCheckpoint(ctx, s.Place.Objects, s.ClusterID)
 	if err != nil {
 		return nil, err
@@ -66,6 +67,7 @@ func (s *Survey) run(ctx context.Context, withObjects bool, isWanted func(*store
 	hasOverflowed := scrubbed.HasMore || s.Objects.HasMore || s.Scrub.HasMore
 	isCheckpointBehind := s.Scrub.Damaged > int64(max(len(scrubbed.Findings), len(s.Objects.Lost)))
 	s.ReadsAll = s.ReadsAll || hasOverflowed || isCheckpointBehind
+	// ReadShare is the fraction of the examined objects to download.
 	if s.ReadsAll || len(s.Keys) > 0 {
 		examination.ReadShare = 1
 	}

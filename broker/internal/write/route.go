@@ -35,12 +35,14 @@ func (r *route) path() path { return r.batches[r.placed-1].buffer.path }
 
 func (r *route) isOn(p path) bool { return r.placed > 0 && r.path() == p }
 
-// hasOnlyObjects reports whether at least one batch is placed, and all placed batches are on pathObject.
+// hasOnlyObjects reports whether at least one batch is placed, and all placed batches are on pathObject. Checking the first batch is
+// enough, because a batch enters another path only if all earlier batches are on that path too.
 func (r *route) hasOnlyObjects() bool { return r.placed > 0 && r.batches[0].buffer.path == pathObject }
 
 func (r *route) remove(b *Batch) { r.batches = without(r.batches, b) }
 
 // canMove reports whether all placed batches are in regular objects and none is being committed, so that the route can be rerouted.
+// Checking the first batch is enough, because a route's batches are committed in order.
 func (r *route) canMove() bool {
 	return r.hasOnlyObjects() && r.batches[0].state == stateBuffered
 }

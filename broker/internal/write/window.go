@@ -81,7 +81,8 @@ var (
 
 func newWindow() *window { return &window{limit: initialWindow} }
 
-// enter queues an upload behind all others of the same kind, with express uploads ahead of regular uploads. The caller must call leave.
+// enter queues an upload behind all others of the same kind, with express uploads ahead of regular uploads. enter then admits the uploads
+// that fit, without preempting any admitted upload. The caller must call leave.
 func (w *window) enter(size int, express bool) *upload {
 	w.mu.Lock()
 	defer w.mu.Unlock()

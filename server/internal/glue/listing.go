@@ -81,7 +81,10 @@ func newComparison(c *cluster, tables []*table) *comparison {
 }
 
 // add compares one entry with the state, and records a registration, a successor or a suspect. m.unseen holds the tables that belong in
-// Glue, and whose entries the listing has not shown yet.
+// Glue, and whose entries the listing has not shown yet. knowsEntry means that the table in the entry's stamp exists in the state.
+//
+// decide returns the step that a job would take: leave does nothing, confirm updates only the table's record, and yield gives up an entry
+// that was written from a later state.
 func (m *comparison) add(e *Entry) {
 	written, isStamped := e.stamp()
 	s := situation{cluster: *m.cluster, entry: e, wanted: m.unseen[e.Name], knowsEntry: isStamped && m.known[written.table]}

@@ -42,8 +42,9 @@ func (c *addressCheck) recentDial() *dialOutcome {
 	return nil
 }
 
-// reportAddresses returns a report for each advertised address. An address's problem is cleared once a client has connected there, or the
-// broker has reached itself by dialing the address.
+// reportAddresses returns a report for each advertised address. ReferredTo lists the brokers that this broker has recently reported to
+// clients as partition leaders, so the leader knows where clients should arrive. An address's problem is cleared once a client has
+// connected there, or the broker has reached itself by dialing the address.
 func (w *Watcher) reportAddresses(broker Broker) (reports []api.AddressReport) {
 	for _, c := range w.addresses {
 		dial := c.recentDial()

@@ -257,8 +257,9 @@ func (p *Path) isSmallDue(e outlier.Evidence) bool {
 	return time.Since(earlier[0].began) >= pause
 }
 
-// isLargeDue reports whether a large round should start, either on the leader's request or after missing or corrupt data. One passed round
-// in a window is enough to show that the corruption is in some objects, and not on the path. The caller holds p.mu.
+// isLargeDue reports whether a probe round with large objects should start. Large rounds run on the leader's request, or after missing or
+// corrupt data, which this process's network path to the store may have caused. If the newest large round has passed, and began within the
+// last outlier.Window, the path works and the corruption is in the objects. The caller holds p.mu.
 func (p *Path) isLargeDue(e outlier.Evidence) bool {
 	suspectsPath := p.requests.hasWrongResponses() && !e.PassesLarge(1, outlier.Window)
 	if !p.askedLarge && !suspectsPath {
@@ -268,8 +269,9 @@ func (p *Path) isLargeDue(e outlier.Evidence) bool {
 	if len(earlier) == 0 {
 		return true
 	}
-	// To count as healthy in the leader's comparison of processes, a process needs several consecutive passed rounds. Passing rounds are
-	// quick, so no pause separates such rounds.
+	// earlier[0] is the newest large round, and must have ended (a zero time means still running). The next round normally follows after a
+	// pause, for which outlier.SickAfter is reused. The pause is skipped during a short series of passed rounds (isInARow): such rounds are
+	// quick, and the leader needs outlier.RoundsNeeded consecutive passes to count this process as healthy when looking for outliers.
 	isInARow := e.PassesLarge(1, outlier.Window) && !e.PassesLarge(outlier.RoundsNeeded, outlier.Window)
 	hasPaused := isInARow || time.Since(earlier[0].ended) >= outlier.SickAfter
 	return !earlier[0].ended.IsZero() && hasPaused

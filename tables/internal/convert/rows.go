@@ -90,7 +90,8 @@ func (t *sharedTally) commit(group *datafile.RowGroup) (int64, error) {
 	return group.Commit()
 }
 
-// encode decodes rows into the row group. A row that would take too much memory in columns is stored as raw bytes.
+// encode adds rows to the Parquet row group, after decoding each row's record within the limits on work and memory from setBudget. A row
+// that would take too much memory in columns is stored as raw bytes.
 func (e *encoder) encode(rows []row) (err error) {
 	for i := 0; i < len(rows) && err == nil; i++ {
 		r := rows[i]

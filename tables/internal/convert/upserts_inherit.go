@@ -127,7 +127,8 @@ func withMembersOf(row, earlier []byte) (_ []byte, needsOlder bool) {
 }
 
 // earlierRows yields the rows from which record i can inherit fields, newest first: the key's earlier records in the round, and then
-// stored, which is the replaced row or nil.
+// stored, which is the replaced row or nil. In plain JSON, placeholders become null before decoding, because a placeholder may not fit the
+// field's inferred type. A record with a schema keeps its placeholders, which transfer.apply skips.
 func (u *upserts) earlierRows(i int32, stored *typedRow) iter.Seq[*typedRow] {
 	return func(yield func(*typedRow) bool) {
 		for at := range u.earlierRecords(i) {

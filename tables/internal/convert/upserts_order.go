@@ -45,7 +45,8 @@ func (u *upserts) endTogether(cursors []*cursor) {
 	}
 	u.rows = u.rows[:kept]
 	u.changes = u.changes[:kept]
-	// The round's records are now final.
+	// Records are linked to their keys only now that the round's records are final, starting at record 0. followTruncations then
+	// processes Debezium's truncate events, which report that a source table was emptied.
 	u.index(0)
 	u.followTruncations()
 }

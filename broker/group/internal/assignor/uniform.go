@@ -117,10 +117,11 @@ func (u *uniform) fill(p *pool, shares []share) {
 	}
 }
 
-// level moves partitions from the most loaded members to the least loaded members, and reports whether any partition moved. A member that
-// gives does not receive in the same pass, so the member's position in the other ranking does not matter. The rankings are heaps of the
-// pool's members (shares): u.most has the most loaded member first, and u.least the least loaded. demote updates the first member's rank by
-// one partition.
+// level moves one pool's partitions from the most loaded members to the least loaded members, and reports whether any partition moved. Each
+// element of shares holds one member's partitions in the pool, and is unrelated to Sticky's share of tasks.
+//
+// Two heaps rank the members: u.most has the most loaded member first, and u.least the least loaded. demote updates the first member's rank
+// by one partition. A member that gives does not receive in the same pass, so the member's position in the other heap does not matter.
 func (u *uniform) level(shares []share) (moved bool) {
 	fewest := math.MaxInt
 	for _, s := range shares {

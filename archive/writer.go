@@ -123,7 +123,8 @@ func (w *writer) explainMissingClaim(owners []layout.Owner) error {
 			"if the cluster has claimed another prefix by mistake, run cpnode archive claim here", w.owner.Key())
 	}
 	return fmt.Errorf("the leader's object store is missing this cluster's claim, %s: "+
-		"check its object.store.* settings, or run cpnode archive claim if the object was deleted", w.owner.Key())
+		"check its object.store.* settings, or run cpnode archive claim if the object was deleted, "+
+		"with --force if the whole bucket was emptied", w.owner.Key())
 }
 
 // step lists the archive when due, advances the background work (presence check, base upload and scrub), uploads segments, and starts a

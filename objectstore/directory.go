@@ -100,7 +100,7 @@ func (d *Directory) explainMissing(err error) error {
 	}
 	return &Error{
 		Cause: CauseNoBucket,
-		Check: "that the directory is back with its objects, and then restart this process",
+		Check: "that the directory is back with its objects, and then restart each node, broker and mirror that uses it",
 		Err:   fmt.Errorf("%s was deleted after this process opened it", d.root.Name()),
 	}
 }

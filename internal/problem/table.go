@@ -38,7 +38,8 @@ var (
 	StateCorrupt = define("state_corrupt", degraded, "node {} has no usable state",
 		"The node fetches the state from another node automatically. Check the node's disk and log.")
 	NotJoined = define("not_joined", degraded, "node {} is not part of a cluster yet",
-		"Start the node's peers. To add the node to a running cluster, use `cpnode cluster join`.")
+		"Start the node's peers. To add the node to a running cluster, use `cpnode cluster join`. "+
+			"If a majority of the voters have lost their data, see `cpnode recover --help` instead.")
 	PrefixOwned = define("prefix_owned", degraded, "node {} is empty, but its bucket has a cluster",
 		"If that cluster is still running, list its current nodes in `peers`. Only if that cluster has lost its disks, restore it with "+
 			"`cpnode restore --from-bucket`. For a new cluster, use another prefix.")

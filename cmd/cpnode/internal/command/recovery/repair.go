@@ -60,7 +60,8 @@ or corrupt.`,
 	damage.AddFlags(c)
 	c.PreRunE = func(*cobra.Command, []string) error {
 		if f.from == "" && f.fromFile == "" {
-			return cli.Usagef("--from or --from-config: is required; without a copy, `%s files give-up` unblocks consumers", cli.Program)
+			return cli.Usagef("specify the copy with --from or --from-config; without a copy, `%s files give-up` unblocks consumers",
+				cli.Program)
 		}
 		return nil
 	}

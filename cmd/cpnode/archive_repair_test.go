@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bufio"
 	"io"
 	"os"
 	"path/filepath"
@@ -88,4 +89,37 @@ func TestGivingUpRefusesAnObjectThatTheCopyHas(t *testing.T) {
 	require.Equal(t, exitFailed, refused.code)
 	require.Contains(t, refused.stdout, "is intact in the copy of repair.copy.url")
 	require.Contains(t, mustRun(t, append(giveUp, "--force")...), "gave up the lost records of 1 object")
+}
+
+func TestConsumeReportsAnUnreadableOffsetAndWaits(t *testing.T) {
+	t.Parallel()
+	objects := t.TempDir()
+	dataDir := filepath.Join(t.TempDir(), "data")
+	flags := []string{"--object.store.url=file://" + objects, "--kafka.listen.addr=127.0.0.1:0", "--fetch.cache.max.bytes=0"}
+	at := "--endpoints=" + startDev(t, dataDir, flags...).URL()
+	mustRun(t, "topic", "create", "orders", "--partitions=1", "--config=diskless.latency=bucket", at)
+	require.Zero(t, run(t.Context(), []string{"topic", "produce", "orders", at}, strings.NewReader("first"), io.Discard, io.Discard))
+	paths, err := filepath.Glob(objects + "/*/*-*/0*")
+	require.NoError(t, err)
+	require.Len(t, paths, 1)
+	hidden := filepath.Join(t.TempDir(), "object")
+	require.NoError(t, os.Rename(paths[0], hidden))
+
+	warnings, stderr := io.Pipe()
+	var stdout strings.Builder
+	exited := make(chan int, 1)
+	go func() {
+		defer stderr.Close()
+		exited <- run(t.Context(), []string{"topic", "consume", "orders", "--exit", at}, strings.NewReader(""), &stdout, stderr)
+	}()
+	warning, err := bufio.NewReader(warnings).ReadString('\n')
+	require.NoError(t, err)
+	require.Contains(t, warning, "cannot read offset 0 of partition 0 (KAFKA_STORAGE_ERROR)")
+
+	require.NoError(t, os.Rename(hidden, paths[0]))
+	more, err := io.ReadAll(warnings)
+	require.NoError(t, err)
+	require.Empty(t, string(more))
+	require.Equal(t, exitOK, <-exited)
+	require.Equal(t, "first\n", stdout.String())
 }

@@ -83,6 +83,8 @@ type consumer struct {
 	undecided map[transactionKey]bool // transactions with printed records, whose marker has not come yet
 	// deletedBelow has, by partition, the end of the deleted offsets that were reported.
 	deletedBelow map[int32]int64
+	// unreadableAt has, by partition, the last offset that was reported as unreadable.
+	unreadableAt map[int32]int64
 
 	mu       sync.Mutex      // a group's callbacks change the rest
 	next     map[int32]int64 // by partition that is read; -1 until the group's commit is known
@@ -110,6 +112,7 @@ func (c *Client) newConsumer(ctx context.Context, out io.Writer, o ConsumeOption
 	}
 	r := &consumer{ConsumeOptions: o, client: c, out: out, spans: spans[o.Topic], next: map[int32]int64{}, lookAt: time.Now().Add(idleTime)}
 	r.deletedBelow = map[int32]int64{}
+	r.unreadableAt = map[int32]int64{}
 	if r.starts, err = c.resolve(ctx, o.Topic, only(r.spans, o.Partitions), o.From, o.ReadCommitted); err != nil {
 		return nil, err
 	}
@@ -350,10 +353,11 @@ func (r *consumer) whenIdle(ctx context.Context) (map[int32]int64, error) {
 		return nil, r.endure(&r.metadataOutage, err)
 	}
 	r.metadataOutage.end()
-	if r.UntilEnd {
-		return r.skipGaps(ctx, t)
+	reached, err := r.skipGaps(ctx, t)
+	if !r.UntilEnd { // without an end there is no gap to skip, but skipGaps has reported unreadable records
+		return nil, err
 	}
-	return nil, nil
+	return reached, err
 }
 
 // endure warns of the first failure of an outage, and returns nil if the consumer should go on. One that stops at the end is
@@ -404,6 +408,9 @@ func (r *consumer) firstVisible(
 			spans, _ := r.client.spans(ctx, false, r.Topic) // without them, the next round tries again
 			after = spans[r.Topic][p.Partition].start
 			r.warnOfDeleted(p.Partition, next, after)
+		}
+		if errors.Is(err, kerr.KafkaStorageError) {
+			r.warnOfUnreadable(p.Partition, next)
 		}
 		if after <= next {
 			break

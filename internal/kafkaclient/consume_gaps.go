@@ -42,6 +42,16 @@ func (r *consumer) warnOfDeleted(partition int32, from, to int64) {
 	r.Warn(fmt.Sprintf("offsets %d to %d of partition %d were deleted before they were read", from, to-1, partition))
 }
 
+// warnOfUnreadable reports an offset that the broker cannot read, once. The client library retries such a fetch silently.
+func (r *consumer) warnOfUnreadable(partition int32, offset int64) {
+	if reported, ok := r.unreadableAt[partition]; ok && reported == offset {
+		return
+	}
+	r.unreadableAt[partition] = offset
+	r.Warn(fmt.Sprintf("the broker cannot read offset %d of partition %d (KAFKA_STORAGE_ERROR); still trying: "+
+		"cpnode cluster status shows the cause", offset, partition))
+}
+
 // warnOfUnstableEnd is for a reader of committed records that stops at the end, which is then the oldest open transaction.
 func (r *consumer) warnOfUnstableEnd(all map[int32]span) {
 	var behind int64

@@ -176,7 +176,7 @@ func (h *inheritance) fill(row *typedRow, missing []string, earlierRows iter.Seq
 	*row.kafka(columns.OtherFields) = nullable(inherited.otherFields.text())
 	var reasons []string
 	for _, name := range missing {
-		reasons = append(reasons, fmt.Sprintf("Debezium omitted the field %.100q, and the table has no earlier value of it", name))
+		reasons = append(reasons, fmt.Sprintf(missed.OmittedPrefix+"the field %.100q, and the table has no earlier value of it", name))
 	}
 	failure := row.kafka(columns.Error)
 	if failure.Present {

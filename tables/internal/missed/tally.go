@@ -96,12 +96,16 @@ func (t *Tally) EndRow(failure, otherFields []byte) {
 // NoDocumentReason is the _kafka.error of a row with the cause NoDocument.
 const NoDocumentReason = "Debezium has sent an update without the document"
 
+// OmittedPrefix begins the part of a _kafka.error about a field that an upsert table could not inherit. The text is stored in rows and is
+// parsed again, so it cannot change.
+const OmittedPrefix = "Debezium has left out "
+
 // InOtherFields follows the parts of a _kafka.error that are about values in _kafka.other_fields.
 const InOtherFields = "; _kafka.other_fields has it"
 
 // lostField matches the parts of a _kafka.error that name a field: a loss reported by datum.Arena, or a field that an upsert table could
 // not inherit.
-var lostField = regexp.MustCompile(`(?:^|; )(?:Debezium has left out )?the field ("(?:[^"\\]|\\.)*")( ` + declared.MisfitReason + `)?`)
+var lostField = regexp.MustCompile(`(?:^|; )(?:` + OmittedPrefix + `)?the field ("(?:[^"\\]|\\.)*")( ` + declared.MisfitReason + `)?`)
 
 // misfit matches a part of a _kafka.error about a value that does not fit the declared type.
 var misfit = regexp.MustCompile(`(?:^|; )the field "(?:[^"\\]|\\.)*" ` + declared.MisfitReason + `[^;]*(?:` + InOtherFields + `)?`)

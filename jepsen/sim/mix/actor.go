@@ -156,11 +156,14 @@ func (a *actor) release() kgo.Opt {
 }
 
 // anyBroker may be one that is down, or out of service. It is none that has left, because a step of many requests would then fail for ever.
-func (a *actor) anyBroker() *kgo.Broker {
-	var remaining []*kgo.Broker
-	for i, b := range a.direct.SeedBrokers() {
+func (a *actor) anyBroker() *kgo.Broker { return a.direct.SeedBrokers()[a.anyMachine()] }
+
+// anyMachine draws the number of a machine that has not left the cluster.
+func (a *actor) anyMachine() int {
+	var remaining []int
+	for i := range a.direct.SeedBrokers() {
 		if !a.site.HasLeft(i) {
-			remaining = append(remaining, b)
+			remaining = append(remaining, i)
 		}
 	}
 	return oneOf(a.random, remaining...)

@@ -31,6 +31,7 @@ type idlePartition struct {
 	isCommitted bool // the isolation level of the fetches
 	// The fetch session. broker is nil after an error.
 	broker                  *kgo.Broker
+	machine                 int // the number of the broker's machine
 	sessionID, sessionEpoch int32
 	sessionOffset           int64
 }
@@ -83,7 +84,8 @@ func (p *idlePartition) writeAndAwait(ctx context.Context) {
 	case <-p.busy.Done():
 	case <-polling.Done():
 	}
-	if sleep.For(polling, wakeUpWithin) == nil {
+	// A machine that loses power while it leaves never restarts, so nothing resets its connections.
+	if sleep.For(polling, wakeUpWithin) == nil && !p.site.HasLeft(p.machine) {
 		p.observer.Fail("a waiting fetch was not woken: offset %d of %s, read_committed: %t", end, p.log, p.isCommitted)
 	}
 	stop()
@@ -96,7 +98,8 @@ func (p *idlePartition) writeAndAwait(ctx context.Context) {
 // beginSession chooses a broker, and whether the fetches use a session.
 func (p *idlePartition) beginSession() {
 	const newSession, noSession = 0, -1
-	p.broker = p.anyBroker()
+	p.machine = p.anyMachine()
+	p.broker = p.direct.SeedBrokers()[p.machine]
 	p.sessionID = 0
 	p.sessionEpoch = oneOf[int32](p.random, newSession, newSession, noSession)
 }

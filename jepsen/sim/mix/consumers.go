@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/jepsen/compaction/verify"
 	"github.com/cpnode/cpnode/test/must"
 )
@@ -78,7 +79,8 @@ func (a *actor) consume(ctx context.Context) {
 					next[p] = m.takePoll(au, p, m.newRead(p, next[p], isCommitted), &fetched.FetchPartition)
 				}
 			})
-			time.Sleep(oneOf(m.random, 0, 0, 0, m.upTo(time.Second))) // so that it falls behind the cache
+			// The consumer pauses so that it falls behind the cache. After the last write, pauses would only delay the final check.
+			_ = sleep.For(m.settled, oneOf(m.random, 0, 0, 0, m.upTo(time.Second)))
 		}
 	})
 }

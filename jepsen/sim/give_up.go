@@ -86,7 +86,9 @@ func (l *mixedLoad) loseAndGiveUp(ctx context.Context) {
 func (o *operator) corruptSome(ctx context.Context) (intact []*spoil.DataObject) {
 	var all []*spoil.DataObject
 	mayLose := o.clients.MayLose(ctx)
-	for _, f := range o.uploadedFiles(ctx) {
+	files := o.uploadedFiles(ctx)
+	must.Sleep(ctx, time.Second) // until the newest objects have all of their rows
+	for _, f := range files {
 		rows := must.Get(o.plane.FindBatchesInFile(ctx, &ops.FindBatchesInFileRequest{FileID: f.FileID})).Batches
 		if object := spoil.OpenDataObject(ctx, o.bucket.Objects(), f.ObjectKey, rows); object != nil && mayLose(rows) {
 			all = append(all, object)

@@ -30,7 +30,8 @@ func (o *operator) giveUpNewest(ctx context.Context) {
 	slices.SortFunc(files, func(a, b ops.FileInfo) int { return cmp.Compare(b.FileID, a.FileID) })
 	for _, f := range files {
 		rows := must.Get(o.plane.FindBatchesInFile(ctx, &ops.FindBatchesInFileRequest{FileID: f.FileID})).Batches
-		if o.victims[f.ObjectKey] != nil || !mayLose(rows) {
+		// The rows of a gathered object arrive in several log entries, and a victim must know all of its records.
+		if o.victims[f.ObjectKey] != nil || !mayLose(rows) || bytesOf(rows) < f.Size {
 			continue
 		}
 		if victim := spoil.OpenDataObject(ctx, o.bucket.Objects(), f.ObjectKey, rows); victim != nil {
@@ -41,6 +42,13 @@ func (o *operator) giveUpNewest(ctx context.Context) {
 			return
 		}
 	}
+}
+
+func bytesOf(rows []ops.BatchInFile) (total int64) {
+	for _, row := range rows {
+		total += row.ByteSize
+	}
+	return total
 }
 
 // racingMover is the control plane of the command. It makes some moves lose a race, and records which rows have moved.

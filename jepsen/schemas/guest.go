@@ -20,8 +20,9 @@ type Guest struct {
 // NewGuest returns one that has registered nothing.
 func NewGuest() *Guest { return &Guest{ledger: newLedger()} }
 
-// Visit registers schemas at the registries until busy ends. Each must then have all that was acknowledged.
-func (g *Guest) Visit(ctx, busy context.Context, client *http.Client, urls []string) (violations []string, _ error) {
+// Visit registers schemas at the registries until busy ends. Each registry must then accept another schema within the timeout, and have
+// all that was acknowledged.
+func (g *Guest) Visit(ctx, busy context.Context, client *http.Client, urls []string, timeout time.Duration) (violations []string, _ error) {
 	var registries []registry
 	for i := range max(2, len(urls)) { // each schema is read back at the next one
 		registries = append(registries, registry{urls[i%len(urls)], client})
@@ -30,7 +31,7 @@ func (g *Guest) Visit(ctx, busy context.Context, client *http.Client, urls []str
 	err := must.Try(func() {
 		defer l.stop()
 		<-busy.Done()
-		l.advance(ctx, 1)
+		l.advanceWithin(ctx, 1, timeout)
 		l.compare(ctx)
 	})
 	return g.ledger.violations, err

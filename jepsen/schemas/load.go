@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/cpnode/cpnode/internal/localcluster"
 	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/test/must"
 )
@@ -77,9 +78,14 @@ func (l *load) step(ctx context.Context, at, n int) {
 
 // advance waits until each broker has acknowledged so many more registrations.
 func (l *load) advance(ctx context.Context, more int64) {
+	l.advanceWithin(ctx, more, localcluster.Patience)
+}
+
+func (l *load) advanceWithin(ctx context.Context, more int64, timeout time.Duration) {
 	for i := range l.acked {
 		target := l.acked[i].Load() + more
-		must.Await(ctx, "registrations at "+l.registries[i].url, func() bool { return l.acked[i].Load() >= target })
+		hasAdvanced := func() (bool, error) { return l.acked[i].Load() >= target, nil }
+		must.Do(localcluster.Within(ctx, timeout, "registrations at "+l.registries[i].url, hasAdvanced))
 	}
 }
 

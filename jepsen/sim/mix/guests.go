@@ -51,7 +51,7 @@ func (a *actor) runCopiers(ctx context.Context) {
 }
 
 func (a *actor) registerSchemas(ctx context.Context) {
-	violations, err := a.schemas.Visit(ctx, a.busy, a.http, a.site.Registries)
+	violations, err := a.schemas.Visit(ctx, a.busy, a.http, a.site.Registries, patience)
 	a.report(violations)
 	must.Do(err)
 }

@@ -13,7 +13,7 @@ func TestCommitCopyNamesTheInvalidField(t *testing.T) {
 	for want, p := range map[string]CopiedPartition{
 		"rows: last_offset must rise": {BaseOffset: 20, Rows: rows},
 		"stay below 2^62":             {Rows: []CopiedRow{{ByteSize: 1, LastOffset: math.MaxInt64}}},
-		"rows: each must be within":  {Rows: []CopiedRow{{ByteOffset: math.MaxInt64, ByteSize: 2}}},
+		"rows: each must be within":   {Rows: []CopiedRow{{ByteOffset: math.MaxInt64, ByteSize: 2}}},
 		"transactions: kind":          {Rows: rows, Transactions: []CopiedTransaction{{"end", 1, 0}}},
 		"offsets must rise within":    {Rows: rows, Transactions: []CopiedTransaction{{CopiedBegin, 1, 5}, {CopiedBegin, 2, 5}}},
 		"assigned_offset":             {Rows: rows, ProducerStates: []ProducerState{{AssignedOffset: 20}}},

@@ -155,7 +155,8 @@ class MySQLCopies:
         with self.suite.check(f"the positions in {topic.name}"):
             assert all(reload.is_in_order() for reload in reloads), "a truncation is not between its loads"
             for partition in range(topic.partitions):
-                positions = [event.position for event in events if event.partition == partition]
+                # Connect's producer is not idempotent, so its retry after the kill can repeat a batch. The first copies must be in order.
+                positions = list(dict.fromkeys(event.position for event in events if event.partition == partition))
                 assert positions == sorted(positions), f"they go back in partition {partition}"
 
     def write_wide_decimal(self) -> None:

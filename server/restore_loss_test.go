@@ -35,7 +35,7 @@ func TestAnAutomaticRestoreLeavesAChoiceToTheOperator(t *testing.T) {
 		standby.Node.DataDir = t.TempDir()
 		_, err = server.Start(t.Context(), standby)
 		require.Error(t, err)
-		require.Regexp(t, `lacks 1 object, .* --to \d+, .* --allow-missing-objects`, err.Error())
+		require.Regexp(t, `is missing 1 object, .* --to \d+, .* --allow-missing-objects`, err.Error())
 		claims, err := os.ReadDir(filepath.Join(c.ObjectStore.Directory, ops.ArchivePrefix, "owners"))
 		require.NoError(t, err)
 		require.Len(t, claims, 1)

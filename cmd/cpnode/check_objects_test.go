@@ -148,7 +148,7 @@ func TestCheckObjectsSaysWhatItNeeds(t *testing.T) {
 		code int
 		says string
 	}{
-		{nil, exitUsage, `object.store.type: "none" has no objects`},
+		{nil, exitUsage, "object.store.type: no object store is configured"},
 		{[]string{"--object.store.type=directory"}, exitUsage, "object.store.directory: is required"},
 		{[]string{"--object.store.type=directory", "--object.store.directory=" + filepath.Join(t.TempDir(), "none")}, exitFailed,
 			"no such file or directory: mount or create the directory"},
@@ -200,7 +200,7 @@ func TestCheckObjectsDeletesNothingIfTheArchiveHasAnotherHistory(t *testing.T) {
 	w.put("fine", 512, time.Hour)
 	w.put("newer", 10, 48*time.Hour)
 	for name, reason := range map[string]string{
-		"segments/0000000000000001000-0000000000000001001-000000000000001": "entries that are missing from this cluster's log",
+		"segments/0000000000000001000-0000000000000001001-000000000000001": "the archive has entries that are missing",
 		"forked": "two copies of this cluster's data directories have run",
 	} {
 		key := ops.ArchivePrefix + status.ClusterID + "/" + name

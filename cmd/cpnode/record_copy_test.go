@@ -73,7 +73,7 @@ func TestCopyLosesNoRecordsInSilence(t *testing.T) {
 		{exitOK, expired + expired, produce("events"), "^warning: .* retention.ms=86400000, so retention deletes .*\n2 records"},
 		{exitOK, expired, produce("table"), "^1 record"},
 		{exitOK, early, produce("table"), "^warning: .* year 1970.*\n1 record"},
-		{exitFailed, early, produce("events"), "retention may delete the record at once"},
+		{exitFailed, early, produce("events"), "retention may delete the record immediately"},
 	})
 	testTopicChores(t, at)
 

@@ -30,8 +30,8 @@ func (g *guardedNode) testSchemas(t *testing.T) {
 	runSteps(t, []step{
 		{exitOK, "", "schema check t-s-value " + file + g.writer, "is compatible"},
 		{exitOK, "", "schema register t-s-value " + file + g.writer, `^t-s-value version 1 has the id \d+ \(AVRO\)\n$`},
-		{exitFailed, required, "schema check t-s-value -" + g.writer, "n: the writer lacks this field.*\n.*not compatible with t-s-value"},
-		{exitFailed, required, "schema register t-s-value -" + g.writer, "n: the writer lacks this field"},
+		{exitFailed, required, "schema check t-s-value -" + g.writer, "n: the writer does not have.*\n.*not compatible with t-s-value"},
+		{exitFailed, required, "schema register t-s-value -" + g.writer, "n: the writer does not have this field"},
 		{exitFailed, avroOrder(",\n{"), "schema register t-s-value -" + g.writer, "line 2"},
 		{exitOK, optional, "schema register t-s-value - -o json" + g.writer, `"subject": "t-s-value",\s+"version": 2`},
 		{exitOK, "", "schema list t-s-value" + g.reader, `^SUBJECT +VERSION +ID +TYPE\nt-s-value +1 .*AVRO\nt-s-value +2 .*AVRO\n$`},

@@ -27,20 +27,24 @@ import (
 // interval.
 const highWaterPoll = 100 * time.Millisecond
 
-// startHighWater prepares the check for copies. If reclaim.max.dead.age.ms is set, it also has the leader keep the mark up to date:
-// that key requires orphans to be deleted, and without an archive only the mark shows that this is safe.
-func (w *workerSet) startHighWater() {
-	if !w.config.durableStore() {
-		return
+// newHighWater returns the keeper that checks for copies, or nil without a durable store.
+func (s *Server) newHighWater() *highwater.Keeper {
+	if !s.config.durableStore() {
+		return nil
 	}
-	w.highWater = &highwater.Keeper{
-		Objects: w.guarded, ClusterID: w.clusterID,
+	return &highwater.Keeper{
+		Objects: s.guarded, ClusterID: s.clusterID,
 		View: func(ctx context.Context, fn func(*store.ReadTx) error) error {
-			_, err := w.node.View(ctx, raftnode.ReadOptions{Level: raftnode.Linearizable}, fn)
+			_, err := s.node.View(ctx, raftnode.ReadOptions{Level: raftnode.Linearizable}, fn)
 			return err
 		},
 	}
-	if w.config.Merge.MaxDeadAge <= 0 {
+}
+
+// startHighWater has the leader keep the mark up to date if reclaim.max.dead.age.ms is set. That key requires orphans to be deleted, and
+// without an archive only the mark shows that this is safe.
+func (w *workerSet) startHighWater() {
+	if w.highWater == nil || w.config.Merge.MaxDeadAge <= 0 {
 		return
 	}
 	w.node.WhileLeading(w.keepHighWater)

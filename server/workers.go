@@ -75,6 +75,7 @@ func (s *Server) startWorkers() error {
 		},
 		hooks: api.Workers{RunOnce: map[string]func(context.Context) ([]api.WorkerTotal, error){}},
 	}
+	s.highWater = s.newHighWater() // before the first worker starts, because several workers read the field
 	if err := w.startGluePublisher(); err != nil {
 		return err
 	}

@@ -24,6 +24,9 @@ const (
 	// object, so that an unresolved finding causes downloads of only about reviewBytesPerSecond.
 	firstReview, lastReview = 5 * time.Second, 5 * time.Minute
 	reviewBytesPerSecond    = 32 << 10
+	// pausePerExamination is the shortest pause before a review, as a multiple of the duration of the last examination. An object whose
+	// downloads hang takes most of a minute to examine, and no other object is examined or repaired during that time.
+	pausePerExamination = 4
 	// maxAttempts limits how often a reported object is examined without a result, for example during an outage of the store.
 	maxAttempts = 3
 	// repairsShownFor is how long the status shows a repair.
@@ -300,15 +303,18 @@ func (r *Repairer) findNeed(ctx context.Context, key string) (_ walk.Need, isNee
 }
 
 // scheduleReview sets the time of a listed object's next examination. The pause doubles each time. The upper limit is higher for a large
-// object, to bound the rate of downloads.
-func (r *Repairer) scheduleReview(n walk.Need) {
+// object, to bound the rate of downloads. The pause is also longer after a slow examination, which began at the given time, so that the
+// reviews of one object leave most of the time to other objects.
+func (r *Repairer) scheduleReview(n walk.Need, began time.Time) {
 	if _, isListed := r.list.find(n.Key); !isListed {
 		delete(r.reviews, n.Key)
 		return
 	}
 	pauses := backoff.Policy{First: firstReview, Max: max(lastReview, time.Duration(n.Size/reviewBytesPerSecond)*time.Second)}
 	count := r.reviews[n.Key].count
-	r.reviews[n.Key] = review{dueAt: r.worker.Clock.Now().Add(pauses.Ceiling(count)), count: count + 1}
+	now := r.worker.Clock.Now()
+	pause := min(max(pauses.Ceiling(count), pausePerExamination*now.Sub(began)), pauses.Max)
+	r.reviews[n.Key] = review{dueAt: now.Add(pause), count: count + 1}
 }
 
 // Status returns the lost objects, the recent repairs and any problem with the mirror copy. The lists are empty unless this node is the

@@ -31,7 +31,7 @@ func (r *Repairer) examine(ctx context.Context, n walk.Need) error {
 	if err := r.awaitRateLimit(ctx, n); err != nil {
 		return err
 	}
-	defer r.scheduleReview(n)
+	defer r.scheduleReview(n, r.worker.Clock.Now())
 	f, isLost, err := r.diagnose(ctx, n)
 	if !isLost || err != nil {
 		return err

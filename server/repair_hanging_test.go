@@ -71,3 +71,27 @@ func TestReviewsOfAHangingObjectDoNotDelayOtherObjects(t *testing.T) {
 		require.Less(t, n.timeToList(corrupt), 5*time.Second)
 	})
 }
+
+func TestTheSearchForMissingObjectsWaitsOnlyBrieflyForAHangingObject(t *testing.T) {
+	for name, c := range map[string]struct {
+		isListed bool
+		limit    time.Duration
+	}{"listed": {true, 5 * time.Second}, "not listed": {false, 15 * time.Second}} {
+		t.Run(name, func(t *testing.T) {
+			testbed.Run(t, func(t *testbed.Bed) {
+				n := startHangingNode(t)
+				missing := n.keyOf("first")
+				hanging := n.keyOf("second")
+				corrupt := n.spoil("third")
+				n.hang(hanging)
+				if c.isListed {
+					n.timeToList(hanging)
+				}
+				n.delete(missing)
+				n.timeToList(missing)
+				time.Sleep(time.Second) // the search has begun
+				require.Less(t, n.timeToList(corrupt), c.limit)
+			})
+		})
+	}
+}

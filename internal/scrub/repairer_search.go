@@ -27,6 +27,8 @@ const (
 	intactPagesToEnd = 3
 	// searchPause is the minimum time between the end of a search and the start of the next.
 	searchPause = time.Minute
+	// lookUpTimeout is short because a store reports a missing object quickly, whereas Ceph never responds for a corrupt object.
+	lookUpTimeout = 10 * time.Second
 )
 
 // search is the state of the search for more missing objects.
@@ -100,7 +102,8 @@ func (r *Repairer) endCursor() {
 	r.list.setSearch(s.cursors)
 }
 
-// queueMissing looks up the objects of the given files concurrently, and queues the missing objects for examination.
+// queueMissing looks up the objects of the given files concurrently, and queues the missing objects for examination. Objects
+// that are already listed are skipped.
 func (r *Repairer) queueMissing(ctx context.Context, files []ops.FileInfo) (hasLoss bool, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
@@ -108,7 +111,12 @@ func (r *Repairer) queueMissing(ctx context.Context, files []ops.FileInfo) (hasL
 	var lookUps errgroup.Group
 	lookUps.SetLimit(concurrentSearchRequests)
 	for _, f := range files {
+		if _, isListed := r.list.find(f.ObjectKey); isListed {
+			continue
+		}
 		lookUps.Go(func() error {
+			ctx, cancel := context.WithTimeout(ctx, lookUpTimeout)
+			defer cancel()
 			problem, err := r.Place.LookUp(ctx, walk.Need{Key: f.ObjectKey, Size: f.Size})
 			if problem.Kind == walk.Missing {
 				isAnyMissing.Store(true)

@@ -1,7 +1,6 @@
 package scrub
 
 import (
-	"bytes"
 	"context"
 	"sync/atomic"
 	"time"
@@ -10,7 +9,6 @@ import (
 
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/internal/walk"
-	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/worker"
 )
 
@@ -135,24 +133,13 @@ func (s *Scrubber) examine(ctx context.Context, n walk.Need) error {
 	if _, isListed := s.repairer.list.find(n.Key); isListed {
 		return nil
 	}
-	if s.isIntact(ctx, n) {
+	if s.repairer.Place.IsIntactInOneDownload(ctx, s.repairer.Tables, n) {
 		s.scanned.Add(float64(n.Size))
 	} else if err := s.repairer.examineForScrub(ctx, n); err != nil {
 		return err
 	}
 	s.objects.Inc()
 	return nil
-}
-
-// isIntact downloads an object, and reports whether verification succeeded. A data object is streamed, and any other object is
-// buffered.
-func (s *Scrubber) isIntact(ctx context.Context, n walk.Need) bool {
-	cluster := &s.repairer.Cluster
-	if ops.IsBrokerKey(n.Key) {
-		return cluster.Place.IsSoundInOnePass(ctx, n)
-	}
-	problem, err := cluster.Place.Read(ctx, cluster.Tables, n, &bytes.Buffer{})
-	return err == nil && problem == (walk.Problem{})
 }
 
 // publish makes the progress and the error of the last step visible to Status, and copies the progress into the checkpoint.

@@ -140,6 +140,15 @@ func (p Place) IsSoundInOnePass(ctx context.Context, n Need) bool {
 	return HasSoundRecords(n, body)
 }
 
+// IsIntactInOneDownload is like IsSoundInOnePass, but also accepts a table file, which is buffered.
+func (p Place) IsIntactInOneDownload(ctx context.Context, tables Tables, n Need) bool {
+	if ops.IsBrokerKey(n.Key) {
+		return p.IsSoundInOnePass(ctx, n)
+	}
+	problem, err := p.readOnce(ctx, tables, n, 0, &bytes.Buffer{})
+	return err == nil && problem == (Problem{})
+}
+
 // HasSoundRecords reports whether n is a data object, and content has the expected size and consists of intact record batches.
 func HasSoundRecords(n Need, content io.Reader) bool {
 	if !ops.IsBrokerKey(n.Key) {

@@ -2,6 +2,7 @@ package server_test
 
 import (
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -94,4 +95,24 @@ func TestTheSearchForMissingObjectsWaitsOnlyBrieflyForAHangingObject(t *testing.
 			})
 		})
 	}
+}
+
+func TestAListedManifestThatHangsDoesNotDelayOtherObjects(t *testing.T) {
+	testbed.Run(t, func(t *testbed.Bed) {
+		n := startHangingNode(t)
+		var manifest string
+		require.NoError(t, n.bucket.Objects().List(t.Context(), walk.TablesPrefix, "", func(o objectstore.Object) bool {
+			if strings.HasSuffix(o.Key, ".open.avro") {
+				manifest = o.Key
+			}
+			return true
+		}))
+		n.hang(manifest)
+		n.timeToList(manifest)
+		// The leader walks the table once a minute, to check that the table still needs the manifest.
+		for _, value := range []string{"first", "second", "third"} {
+			require.Less(t, n.timeToList(n.spoil(value)), 5*time.Second)
+			time.Sleep(25 * time.Second)
+		}
+	})
 }

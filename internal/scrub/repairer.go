@@ -98,6 +98,7 @@ func NewRepairer(c RepairerConfig) *Repairer {
 		reviews: map[string]review{}, attempts: map[string]int{},
 	}
 	r.omitsDroppedTables = true
+	r.listed = &r.list
 	r.lastTable = &atomic.Pointer[tableFiles]{}
 	r.registerMetrics(m)
 	return r

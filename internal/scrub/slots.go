@@ -81,7 +81,7 @@ func (c *Cluster) listSlot(ctx context.Context, s schedule, number int64, after 
 	}
 	all, err := c.listTables(ctx)
 	all = slices.DeleteFunc(all, func(t *store.Table) bool { return !isInSlot(t.Folder) })
-	_, walkErr := c.walkTables(ctx, all, add)
+	_, walkErr := c.walkTables(ctx, all, nil, add)
 	slices.SortFunc(listed.needs, func(a, b walk.Need) int { return cmp.Compare(a.Key, b.Key) })
 	return listed, cmp.Or(err, walkErr)
 }

@@ -35,6 +35,8 @@ type Cluster struct {
 	omitsDroppedTables bool
 	// lastTable, if not nil, caches the files of the last table version walked alone. Repairing one table file needs the list four times.
 	lastTable *atomic.Pointer[tableFiles]
+	// listed, if not nil, is the leader's list of findings.
+	listed *list
 }
 
 // tableFiles lists all files of one table version.
@@ -147,7 +149,7 @@ func (c *Cluster) filesOfTables(ctx context.Context, findings []Finding) (*walk.
 	if err != nil {
 		return nil, err
 	}
-	return c.filesOf(ctx, slices.DeleteFunc(all, func(t *store.Table) bool { return !folders[t.Folder] }))
+	return c.filesOf(ctx, slices.DeleteFunc(all, func(t *store.Table) bool { return !folders[t.Folder] }), findings)
 }
 
 // findTableFile returns the table file with the given key. isNeeded is false if the table's current version does not refer to the file.
@@ -157,7 +159,7 @@ func (c *Cluster) findTableFile(ctx context.Context, key string) (_ walk.Need, i
 	if at < 0 {
 		return walk.Need{}, false, err
 	}
-	files, err := c.filesOf(ctx, all[at:at+1])
+	files, err := c.filesOf(ctx, all[at:at+1], nil)
 	if err != nil {
 		return walk.Need{}, false, err
 	}
@@ -166,7 +168,8 @@ func (c *Cluster) findTableFile(ctx context.Context, key string) (_ walk.Need, i
 }
 
 // filesOf returns the keys and sizes of all files of the given tables. The result for a single table is cached in lastTable.
-func (c *Cluster) filesOf(ctx context.Context, tables []*store.Table) (*walk.Listing, error) {
+// known is passed to walkTables.
+func (c *Cluster) filesOf(ctx context.Context, tables []*store.Table, known []Finding) (*walk.Listing, error) {
 	mayCache := c.lastTable != nil && len(tables) == 1
 	if mayCache {
 		last := c.lastTable.Load()
@@ -175,7 +178,7 @@ func (c *Cluster) filesOf(ctx context.Context, tables []*store.Table) (*walk.Lis
 		}
 	}
 	files := walk.NewListing()
-	isComplete, err := c.walkTables(ctx, tables, func(n walk.Need) { files.Add(objectstore.Object{Key: n.Key, Size: n.Size}) })
+	isComplete, err := c.walkTables(ctx, tables, known, func(n walk.Need) { files.Add(objectstore.Object{Key: n.Key, Size: n.Size}) })
 	if mayCache && isComplete && err == nil {
 		c.lastTable.Store(&tableFiles{tables[0].Folder, tables[0].Metadata, files})
 	}
@@ -183,9 +186,20 @@ func (c *Cluster) filesOf(ctx context.Context, tables []*store.Table) (*walk.Lis
 }
 
 // walkTables calls visit concurrently for each file of the given tables. isComplete is false if a metadata file, manifest list or
-// manifest cannot be read.
-func (c *Cluster) walkTables(ctx context.Context, tables []*store.Table, visit func(walk.Need)) (isComplete bool, _ error) {
+// manifest cannot be read. A file that is unreadable according to the known findings or the leader's list is not downloaded again.
+func (c *Cluster) walkTables(
+	ctx context.Context, tables []*store.Table, known []Finding, visit func(walk.Need),
+) (isComplete bool, _ error) {
+	if c.listed != nil {
+		known = slices.Concat(known, c.listed.snapshot().Findings)
+	}
 	w := walk.New(ctx, c.Tables, c.Place, visit)
+	w.Unreadable = map[string]bool{}
+	for _, f := range known {
+		if f.Kind == string(walk.Unreadable) {
+			w.Unreadable[f.ObjectKey] = true
+		}
+	}
 	for _, t := range tables {
 		_ = w.AddVersion(walk.Version{Table: t}) // Wait returns the cause
 	}

@@ -114,10 +114,17 @@ func (w *watchdog) explain(err error) error {
 }
 
 // watchedStore wraps a store so that downloads time out when they stall.
-type watchedStore struct{ objectstore.Store }
+type watchedStore struct {
+	objectstore.Store
+	// unreadable holds the keys, with TablesPrefix, of table files that are treated as missing without a request.
+	unreadable map[string]bool
+}
 
 // Get passes a failure count of 1 to open, which selects the longer stall limit.
 func (s watchedStore) Get(ctx context.Context, key string) (io.ReadCloser, error) {
+	if s.unreadable[TablesPrefix+key] {
+		return nil, objectstore.ErrNotFound
+	}
 	return open(ctx, s.Store, key, 1)
 }
 

@@ -93,6 +93,9 @@ func (p Place) Locate(n Need) (objectstore.Store, string) {
 type Walk struct {
 	// Seen contains the keys of the visited table files.
 	Seen *Listing
+	// Unreadable may contain the keys of table files that are already known to be unreadable. The walk visits these files, but does not
+	// download them, because a download that hangs takes over half a minute to diagnose. Set the field before the first AddVersion.
+	Unreadable map[string]bool
 
 	ctx    context.Context
 	group  *errgroup.Group
@@ -123,7 +126,8 @@ func (w *Walk) AddObject(n Need) error {
 // reports.
 func (w *Walk) AddVersion(v Version) error {
 	w.group.Go(func() error {
-		isWhole, err := w.tables.EachFile(w.ctx, watchedStore{w.from}, v.Table, v.After, func(key string, size int64) bool {
+		objects := watchedStore{w.from, w.Unreadable}
+		isWhole, err := w.tables.EachFile(w.ctx, objects, v.Table, v.After, func(key string, size int64) bool {
 			n := Need{Key: TablesPrefix + key, Size: size, Table: v.Table}
 			isNew := w.Seen.Add(objectstore.Object{Key: n.Key})
 			if isNew {

@@ -13,7 +13,6 @@ import (
 	"github.com/cpnode/cpnode/access/oauth"
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/cmd/cpnode/config"
-	"github.com/cpnode/cpnode/cmd/cpnode/internal/cli"
 	"github.com/cpnode/cpnode/ops"
 )
 
@@ -37,7 +36,7 @@ func ExplainNoAnswer(err error) error {
 func adviceForSilence(cause error) string {
 	switch {
 	case errors.Is(cause, context.DeadlineExceeded):
-		return "a node may hang, or the cluster may have no leader: run " + cli.Program + " cluster status, with all nodes in --endpoints"
+		return "a node may hang, or the cluster may have no leader: check that most nodes are running, and list all nodes in --endpoints"
 	case errors.Is(cause, io.EOF), errors.Is(cause, syscall.ECONNRESET):
 		return "the server closed the connection: --endpoints takes the HTTP addresses of nodes, not Kafka or Raft addresses"
 	}

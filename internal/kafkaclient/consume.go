@@ -19,6 +19,8 @@ import (
 const (
 	// idleTime is how long a consumer waits for records before it looks for the reason that none come.
 	idleTime = 2 * time.Second
+	// probeTimeout limits each search for that reason.
+	probeTimeout = 10 * time.Second
 	// writeBytes is about how much is printed at once.
 	writeBytes = 32 << 10
 	// fetchPartitionBytes is large, because a fetch of old records takes as long as a read of the object store.
@@ -353,11 +355,31 @@ func (r *consumer) whenIdle(ctx context.Context) (map[int32]int64, error) {
 		return nil, r.endure(&r.metadataOutage, err)
 	}
 	r.metadataOutage.end()
-	reached, err := r.skipGaps(ctx, t)
-	if !r.UntilEnd { // without an end there is no gap to skip, but skipGaps has reported unreadable records
-		return nil, err
+	if r.UntilEnd {
+		return r.skipGaps(ctx, t)
 	}
-	return reached, err
+	r.probePartitions(ctx, t)
+	return nil, ctx.Err()
+}
+
+// probePartitions warns of unreadable or deleted records at which a consumer without an end is waiting. The probe covers the records that
+// existed when the consumer started, and has a timeout so that a frozen broker does not delay the records of other partitions.
+func (r *consumer) probePartitions(ctx context.Context, t *kmsg.MetadataResponseTopic) {
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+	defer cancel()
+	r.mu.Lock()
+	behind := r.unfinished()
+	r.mu.Unlock()
+	for _, p := range t.Partitions {
+		next, isBehind := behind[p.Partition]
+		if !isBehind || next < 0 {
+			continue
+		}
+		// firstVisible prints the warnings. One blocked or slow partition is enough to explain the wait.
+		if end := r.spans[p.Partition].end; r.firstVisible(ctx, t, p, next, end) < end {
+			return
+		}
+	}
 }
 
 // endure warns of the first failure of an outage, and returns nil if the consumer should go on. One that stops at the end is

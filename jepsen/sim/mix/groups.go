@@ -2,6 +2,7 @@ package mix
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
@@ -32,6 +33,7 @@ func (a *actor) consumeInConsumerGroup(ctx context.Context) {
 
 // consumeInGroup has members come and go. Each commits what it has got, so a wrong offset of the group leaves records undelivered.
 func (a *actor) consumeInGroup(ctx context.Context, group string, protocol func(*actor) []kgo.Opt) {
+	isClassic := group == "classic"
 	group += a.suffix
 	au := newAudience()
 	a.serve(ctx, au, a.plan.GroupSize, func(m *actor, ctx context.Context) {
@@ -44,6 +46,9 @@ func (a *actor) consumeInGroup(ctx context.Context, group string, protocol func(
 			if isStatic {
 				options = append(options, kgo.InstanceID(m.name), kgo.MaxVersions(kversion.Stable()))
 			}
+			if isStatic && isClassic {
+				options = append(options, m.rebalanceAfterAddedPartitions())
+			}
 			m.liveAsMember(ctx, options, func(ctx context.Context, client *kgo.Client) { m.pollAndCommit(ctx, client, au) })
 		}
 	})
@@ -54,6 +59,23 @@ func (a *actor) consumeInGroup(ctx context.Context, group string, protocol func(
 			if end := a.listEnd(ctx, p, false); committed.At > end {
 				a.observer.Fail("a group is ahead of its log: %s is at %d of %s, which ends at %d", group, committed.At, p, end)
 			}
+		})
+	})
+}
+
+// rebalanceAfterAddedPartitions makes a static member of a classic group request one rebalance after the last write, if partitions were
+// added. A static leader that restarts before it has noticed a new partition keeps the old assignment (KIP-814), also on Apache Kafka 4.4.
+// No member then reads the new partition until the next rebalance.
+func (a *actor) rebalanceAfterAddedPartitions() kgo.Opt {
+	hasGrown := func(t *topic) bool { return t.partitions.Load() > t.Partitions }
+	var once sync.Once
+	return kgo.OnPartitionsAssigned(func(_ context.Context, client *kgo.Client, _ map[string][]int32) {
+		once.Do(func() {
+			context.AfterFunc(a.settled, func() {
+				if slices.ContainsFunc(a.shared, hasGrown) {
+					client.ForceRebalance()
+				}
+			})
 		})
 	})
 }

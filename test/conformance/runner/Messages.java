@@ -19,7 +19,7 @@ final class Messages {
     /** The parts of a message that differ between runs. */
     private static final Pattern VARYING = Pattern.compile(String.join("|",
         "\\p{XDigit}{8}(-?\\p{XDigit}{4}){3}-?\\p{XDigit}{12}", // Java's UUIDs, and cluster ids
-        "(?<![\\w-])(?![A-Za-z][a-z]+([A-Z][a-z]+)*\\b)[\\w-]{21}[AQgw](?![\\w-])", // Kafka's UUIDs, but no words of that length
+        "(?<![\\w-])(?![A-Za-z][a-z]+([A-Z][a-z]+)*(?![\\w-]))[\\w-]{21}[AQgw](?![\\w-])", // Kafka's UUIDs, but no words of that length
         "(?<=\\w@)\\p{XDigit}{5,8}\\b", // identity hash codes
         "(?<=localhost[: ]|127\\.0\\.0\\.1:)\\d+", // ports
         "\\d{7,}")); // timestamps, producer ids and cpnode's broker ids

@@ -2,6 +2,7 @@ package mix
 
 import (
 	"context"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 )
@@ -24,6 +25,15 @@ type staleSession struct {
 	mayCommit, mayAbort bool
 	// hasCurrentEpoch is true after an EndTxn of version 1. The requests that would open a transaction or bump the epoch are skipped.
 	hasCurrentEpoch bool
+	// hasSuccessor is true once the next session has begun a transaction, at the time successorBegan.
+	hasSuccessor   bool
+	successorBegan time.Time
+}
+
+// successorMayHaveTimedOut reports whether the next session's transaction has lasted as long as its timeout. A timeout bumps the epoch
+// again, after which the stale session is too old to recover.
+func (s staleSession) successorMayHaveTimedOut() bool {
+	return s.hasSuccessor && time.Since(s.successorBegan) >= transactionTimeout
 }
 
 // staleRequest is one request of a stale session.
@@ -47,7 +57,7 @@ func (z *zombieProducer) sendStaleRequests(ctx context.Context, stale staleSessi
 		case err == nil && !r.maySucceed:
 			z.observer.Fail("a stale producer's request is accepted: %s with epoch %d of %s (transaction version %d), which %s",
 				r.name, stale.epoch, z.transactionalID, z.version, stale.cause)
-		case z.isFaultFree && isRejected && r.maySucceed:
+		case z.isFaultFree && isRejected && r.maySucceed && !stale.successorMayHaveTimedOut():
 			z.observer.Fail("a producer cannot repeat or recover: %s of %s (transaction version %d), which %s, gets %v",
 				r.name, z.transactionalID, z.version, stale.cause, err)
 		case z.isFaultFree && !isRejected && isFatal(err):

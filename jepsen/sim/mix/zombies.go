@@ -122,11 +122,12 @@ func (z *zombieProducer) succeed(ctx context.Context, stale staleSession) {
 		stale = staleSession{producerSession: stale.producerSession, cause: stale.cause + ", and then " + causeFenced}
 		z.sendStaleRequests(ctx, stale)
 	}
-	began := time.Now()
+	stale.hasSuccessor = true
+	stale.successorBegan = time.Now()
 	z.fill(ctx)
 	z.sendStaleRequests(ctx, stale)
 	err := z.finish(ctx, z.chance(70))
-	if z.isFaultFree && time.Since(began) < transactionTimeout && isAnyOf(err, staleRejections...) {
+	if z.isFaultFree && !stale.successorMayHaveTimedOut() && isAnyOf(err, staleRejections...) {
 		z.observer.Fail("a stale producer has ended its successor's transaction: EndTxn of %s gets %v", z.transactionalID, err)
 	}
 	must.Do(err)

@@ -99,8 +99,8 @@ golden: build ## Replay the recorded traces with the built binary.
 
 # A run that is bounded by time would end red now and then, though nothing was found.
 fuzz: ## Run every fuzz target FUZZTIME times.
-	@git grep -h -o -E '^func Fuzz\w+' -- '*_test.go' | cut -c6- | while read -r target; do \
-		package=./$$(dirname "$$(git grep -l "^func $$target(" -- '*_test.go')"); \
+	@git grep -o -E '^func Fuzz\w+' -- '*_test.go' | sed 's/:func / /' | while read -r file target; do \
+		package=./$$(dirname "$$file"); \
 		echo "== $$package $$target"; \
 		go test -vet=off -run '^$$' -fuzz "^$$target\$$" -fuzztime $(FUZZTIME) -fuzzminimizetime 100x "$$package" || exit 1; \
 	done

@@ -98,9 +98,8 @@ func salvage(row ops.BatchInFile, object []byte) salvaged {
 		return salvaged{BatchInFile: row}
 	}
 	content := object[row.ByteOffset:min(row.ByteOffset+row.ByteSize, int64(len(object)))]
-	if int64(len(content)) < row.ByteSize { // pad, so that the last complete batch is not mistaken for the end of the row
-		content = append(slices.Clip(content), 0)
-	}
+	// Pad a truncated row with zeros to its full size, so that no earlier batch is mistaken for the last batch of the row.
+	content = append(slices.Clip(content), make([]byte, row.ByteSize-int64(len(content)))...)
 	if recordbatch.CheckRow(content, offsets) == nil {
 		return salvaged{BatchInFile: row, front: recordbatch.Part{Batches: content, Offsets: offsets}}
 	}

@@ -1,6 +1,7 @@
 package scrub
 
 import (
+	"bytes"
 	"fmt"
 	"slices"
 	"testing"
@@ -38,6 +39,30 @@ func TestOnlyTheDamagedBatchesOfARowAreLost(t *testing.T) {
 	} {
 		first, last := salvage(row, c.content).hole()
 		require.Equal(t, []int64{c.first, c.last}, []int64{first, last}, name)
+	}
+}
+
+// Like most real batches, each batch of this row ends in zero bytes, which padding can restore.
+func TestATruncatedRowKeepsItsIntactBatchesAtEveryLength(t *testing.T) {
+	const batches, offsetsPerBatch = 4, 10
+	var intact []byte
+	for range batches {
+		intact = recordbatch.AppendGap(intact, offsetsPerBatch)
+	}
+	row := ops.BatchInFile{LastOffset: batches*offsetsPerBatch - 1, ByteSize: int64(len(intact))}
+	corrupt := slices.Clone(intact)
+	corrupt[recordbatch.HeaderBytes-1] ^= 1
+
+	for length := range len(intact) {
+		front := salvage(row, intact[:length]).front
+		complete := int64(length / recordbatch.HeaderBytes)
+		require.GreaterOrEqual(t, front.Offsets, complete*offsetsPerBatch, "truncated to %d bytes", length)
+		require.True(t, bytes.HasPrefix(intact, front.Batches), "truncated to %d bytes", length)
+
+		// The batches after a corrupt batch are numbered from the row's last offset, so they must include the row's last batch.
+		if reachesLastBatch := length > len(intact)-recordbatch.HeaderBytes; !reachesLastBatch {
+			require.Zero(t, salvage(row, corrupt[:length]).back.Offsets, "corrupt, and truncated to %d bytes", length)
+		}
 	}
 }
 

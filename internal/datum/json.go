@@ -2,11 +2,10 @@ package datum
 
 import (
 	"encoding/base64"
+	"encoding/json/jsontext"
 	"math"
 	"strconv"
 	"time"
-
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 // AppendQuoted appends text as a JSON string.

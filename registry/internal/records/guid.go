@@ -5,11 +5,10 @@ import (
 	"crypto/md5"
 	"encoding/base64"
 	"encoding/binary"
+	"encoding/json/v2"
 	"fmt"
 	"maps"
 	"slices"
-
-	"github.com/go-json-experiment/json"
 )
 
 // DeriveGUID returns the identifier that Confluent's registry gives a schema: a hash of its content. That registry does not

@@ -2,10 +2,9 @@ package records
 
 import (
 	"bytes"
+	"encoding/json/v2"
 	"maps"
 	"slices"
-
-	"github.com/go-json-experiment/json"
 )
 
 // Metadata is what a version says about its schema. It is part of the schema's identity.

@@ -2,9 +2,8 @@ package records
 
 import (
 	"cmp"
+	"encoding/json/jsontext"
 	"slices"
-
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 // Kind is the keytype of a record.

@@ -1,12 +1,11 @@
 package connect
 
 import (
+	"encoding/json/jsontext"
 	"fmt"
 	"math/big"
 	"strconv"
 	"strings"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/cpnode/cpnode/internal/datum"
 )

@@ -2,11 +2,10 @@ package connect
 
 import (
 	"bytes"
+	"encoding/json/jsontext"
 	"errors"
 	"strconv"
 	"sync"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/cpnode/cpnode/internal/datum"
 )

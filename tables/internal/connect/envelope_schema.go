@@ -1,7 +1,7 @@
 package connect
 
 import (
-	"github.com/go-json-experiment/json"
+	"encoding/json/v2"
 
 	"github.com/cpnode/cpnode/internal/datum"
 )

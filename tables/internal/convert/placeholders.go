@@ -3,11 +3,10 @@ package convert
 import (
 	"bytes"
 	"encoding/base64"
+	"encoding/json/jsontext"
 	"slices"
 	"strconv"
 	"strings"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/cpnode/cpnode/internal/datum"
 	"github.com/cpnode/cpnode/tables/internal/connect"

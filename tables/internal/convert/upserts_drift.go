@@ -1,12 +1,11 @@
 package convert
 
 import (
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"maps"
 	"slices"
 	"strings"
-
-	"github.com/go-json-experiment/json"
-	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/cpnode/cpnode/internal/datum"
 	"github.com/cpnode/cpnode/tables/internal/columns"

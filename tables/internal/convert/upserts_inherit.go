@@ -1,12 +1,11 @@
 package convert
 
 import (
+	"encoding/json/jsontext"
 	"fmt"
 	"iter"
 	"slices"
 	"strings"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/cpnode/cpnode/internal/datum"
 	"github.com/cpnode/cpnode/tables/internal/columns"

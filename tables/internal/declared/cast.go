@@ -2,12 +2,11 @@ package declared
 
 import (
 	"bytes"
+	"encoding/json/jsontext"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/cpnode/cpnode/internal/columntypes"
 	"github.com/cpnode/cpnode/internal/datum"

@@ -9,11 +9,10 @@ package erase
 import (
 	"context"
 	"crypto/sha256"
+	"encoding/json/jsontext"
 	"maps"
 	"slices"
 	"strings"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/cpnode/cpnode/internal/datum"
 	"github.com/cpnode/cpnode/internal/schemaframe"

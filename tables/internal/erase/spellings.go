@@ -1,12 +1,11 @@
 package erase
 
 import (
+	"encoding/json/jsontext"
 	"maps"
 	"slices"
 	"strings"
 	"sync"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"

@@ -2,11 +2,10 @@ package erase
 
 import (
 	"bytes"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"slices"
 	"strings"
-
-	"github.com/go-json-experiment/json"
-	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/cpnode/cpnode/internal/schemaframe"
 	"github.com/cpnode/cpnode/tables/internal/columns"

@@ -5,10 +5,9 @@ package rowkey
 import (
 	"bytes"
 	"encoding/binary"
+	"encoding/json/jsontext"
 	"slices"
 	"strings"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/cpnode/cpnode/internal/datum"
 )

@@ -41,7 +41,7 @@ func (w *workerSet) startArchiver() {
 	w.node.WhileLeading(a.Run)
 	w.node.WhileLeading(w.warnOfAbandonedArchive)
 	if !w.config.runs(fileCleaner) {
-		w.node.WhileLeading(w.raiseFloorForOthers)
+		w.leadUntilClose(w.raiseFloorForOthers)
 	}
 	w.hooks.RunOnce[archiver] = func(ctx context.Context) ([]api.WorkerTotal, error) {
 		index, err := a.RunOnce(ctx)

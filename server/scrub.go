@@ -87,7 +87,7 @@ func (s *Server) checkStoreForRepairs(ctx context.Context) error {
 func (w *workerSet) checkTablesAfterRepairs() (requestCheck func()) {
 	due := make(chan struct{}, 1)
 	if sweep := w.hooks.RunOnce[tableSweeper]; sweep != nil {
-		w.node.WhileLeading(func(ctx context.Context) {
+		w.leadUntilClose(func(ctx context.Context) {
 			for wake.Wait(ctx, due) == nil {
 				_, _ = sweep(ctx) // the sweeper counts its failures, and checks the tables again at their usual interval
 			}

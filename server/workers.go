@@ -207,9 +207,20 @@ type runner[T any] interface {
 
 func onLeader[T any](w *workerSet, name string, r runner[T], totals func(T) []api.WorkerTotal) {
 	if w.config.runs(name) {
-		w.node.WhileLeading(r.Run)
+		w.leadUntilClose(r.Run)
 		onRequest(w, name, r, totals)
 	}
+}
+
+// leadUntilClose runs work while the node is the leader, and cancels the work as soon as Close begins. Leadership itself ends last in
+// Close, so a worker that uses the archiver would otherwise delay the upload of the node's last changes.
+func (s *Server) leadUntilClose(work func(context.Context)) {
+	s.node.WhileLeading(func(ctx context.Context) {
+		ctx, cancel := context.WithCancel(ctx)
+		defer cancel()
+		defer context.AfterFunc(s.running, cancel)()
+		work(ctx)
+	})
 }
 
 // onRequest lets `cpnode worker run` run one cycle.

@@ -1,7 +1,7 @@
 # Builds cpnode's image from a clone: docker build --tag cpnode .
 # It has the files, the user and the defaults of the image of a release, which tools/release/image makes without a container engine.
 # Only BuildKit defines BUILDPLATFORM and TARGETARCH. Without them, the classic builder builds for its own machine.
-FROM --platform=${BUILDPLATFORM:-linux} golang:1.26 AS build
+FROM --platform=${BUILDPLATFORM:-linux} golang:1.27 AS build
 WORKDIR /src
 COPY go.mod go.sum ./
 RUN go mod download

@@ -29,7 +29,7 @@ jobs:
       - uses: actions/setup-go@v6
         id: go
         with:
-          go-version: 1.26.x
+          go-version: 1.27.x
           check-latest: true
           cache: false # its one key would give all parts the cache of the part that ends first
       - uses: actions/cache@v5

@@ -16,7 +16,7 @@ defaults:
 
 # No job restores a cache, because a release depends on the result.
 env:
-  GO_RELEASE: 1.26.x
+  GO_RELEASE: 1.27.x
   HELM: helm.sh/helm/v4/cmd/helm@v4.2.0
 
 jobs:

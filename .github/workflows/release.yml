@@ -15,7 +15,7 @@ defaults:
 
 # No job restores a cache, because a run on any other commit of the default branch could have written it.
 env:
-  GO_RELEASE: 1.26.x
+  GO_RELEASE: 1.27.x
   HELM: helm.sh/helm/v4/cmd/helm@v4.2.0
   COSIGN: github.com/sigstore/cosign/v3/cmd/cosign@v3.0.4
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 	"slices"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -152,8 +153,8 @@ func testNodeOnReplica(t *testing.T, forwards bool) {
 		moved.isMisrouted.Store(true)
 
 		producer := t.Kafka(nodes[2].Addresses().Kafka.Listen, kgo.AllowAutoTopicCreation())
-		for i := range 12 { // some of these topics have their leader there
-			record := &kgo.Record{Topic: "t" + string(rune('a'+i)), Value: []byte("perhaps in the replica")}
+		for i := range 48 { // leaders are random, so it takes this many topics to be sure that one has its leader there
+			record := &kgo.Record{Topic: "t" + strconv.Itoa(i), Value: []byte("perhaps in the replica")}
 			producer.Produce(t.Context(), record, nil)
 		}
 		time.Sleep(outlier.MaxPause)

@@ -139,20 +139,20 @@ func splitItems(text string) []string {
 
 // parseItem also returns the path if it returns an error.
 func parseItem(item string) (d Declaration, err error) {
-	colon := strings.LastIndex(item, ":")
-	if colon < 0 {
+	field, typeText, hasType := strings.CutLast(item, ":")
+	if !hasType {
 		return Declaration{Path: []string{strings.TrimSpace(item)}}, errors.New("has no type: write FIELD:TYPE; " + accepted)
 	}
-	d.Path = strings.Split(strings.TrimSpace(item[:colon]), ".")
+	d.Path = strings.Split(strings.TrimSpace(field), ".")
 	switch {
 	case slices.Contains(d.Path, ""):
 		return d, errors.New("has an empty name: write FIELD:TYPE, with one dot between the names of nested fields")
-	case strings.Contains(item[:colon], ":"):
+	case strings.Contains(field, ":"):
 		return d, errors.New("has a colon in its name: separate declarations with commas, and write _ for a colon in a name")
 	case len(d.Path) > maxDepth:
 		return d, fmt.Errorf("is nested more than %d levels deep", maxDepth)
 	}
-	d.Type, err = ParseType(item[colon+1:])
+	d.Type, err = ParseType(typeText)
 	return d, err
 }
 

@@ -19,9 +19,9 @@ const latest = -1
 
 // SplitVersion reads SUBJECT[:VERSION]. A subject that ends like a version needs :latest after it.
 func SplitVersion(text string) (subject string, version int) {
-	colon := strings.LastIndexByte(text, ':')
-	if version, err := strconv.Atoi(text[colon+1:]); colon > 0 && err == nil {
-		return text[:colon], version
+	subject, versionText, _ := strings.CutLast(text, ":")
+	if version, err := strconv.Atoi(versionText); subject != "" && err == nil {
+		return subject, version
 	}
 	return strings.TrimSuffix(text, ":latest"), latest
 }

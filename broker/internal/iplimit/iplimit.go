@@ -29,9 +29,9 @@ func ParseOverrides(text string) (overrides []Override, _ error) {
 			continue
 		}
 		// The last colon separates the limit, because Kafka accepts an IPv6 address without brackets.
-		colon := strings.LastIndex(item, ":")
-		host := strings.Trim(item[:max(colon, 0)], "[] ")
-		limit, err := strconv.ParseInt(strings.TrimSpace(item[colon+1:]), 10, 32)
+		host, limitText, _ := strings.CutLast(item, ":")
+		host = strings.Trim(host, "[] ")
+		limit, err := strconv.ParseInt(strings.TrimSpace(limitText), 10, 32)
 		if err != nil || limit < 0 || !isHost(host) {
 			return nil, fmt.Errorf("%q must be an IP address or host name and its limit, such as 10.0.0.7:100", item)
 		}

@@ -296,7 +296,8 @@ func everyAction(p page) []step {
 		{"alter-topic", fields{"name": "kept", "partitions": 2}, access.Alter.Topic("kept")},
 		{"delete-topic", fields{"name": "doomed"}, access.Delete.Topic("doomed")},
 		{"produce", fields{"topic": "kept", "value": strings.Repeat("v", 10_000)}, access.Write.Topic("kept")},
-		{"reset-group", fields{"group_id": "old", "to": "end"}, access.Read.Group("old")},
+		// The reset names its partition, because the broker may learn of the added partition between the preview and the confirmation.
+		{"reset-group", fields{"group_id": "old", "topic": "kept", "partitions": []int{0}, "to": "end"}, access.Read.Group("old")},
 		{"delete-group", fields{"group_id": "old"}, access.Delete.Group("old")},
 		{"register-schema", fields{"subject": "new-value", "type": "AVRO", "text": `"string"`}, access.Write.Topic("new")},
 		{"undelete-topic", fields{"id": trashed}, access.Alter.Cluster()},

@@ -24,10 +24,10 @@ func here(t *testing.T) toolchain {
 }
 
 func TestAnotherReleaseIsRefused(t *testing.T) {
-	_, err := toolchain{"go1.26.0", here(t).GOROOT}.overlay(t.TempDir(), "")
+	_, err := toolchain{"go1.27.0", here(t).GOROOT}.overlay(t.TempDir(), "")
 	require.ErrorIs(t, err, ErrToolchain)
 	require.ErrorContains(t, err, Release)
-	require.ErrorContains(t, err, "run without --exact: this is go1.26.0")
+	require.ErrorContains(t, err, "run without --exact: this is go1.27.0")
 }
 
 // A line of the runtime that is not as it was must not go unnoticed.

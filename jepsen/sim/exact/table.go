@@ -3,7 +3,7 @@ package exact
 import "github.com/cpnode/cpnode/test/overlay"
 
 // Release is the release of Go that the table was made for and tried with.
-const Release = "go1.26.8"
+const Release = "go1.27.5"
 
 // table is what is changed in the runtime, in files below GOROOT/src/runtime. A bubble
 // is what testing/synctest runs on simulated time.

@@ -190,23 +190,26 @@ func (s *Schema) sharedColumnOf(c *Column, t *datum.Type, f *datum.Field) int {
 	})
 }
 
-// ColumnsOf returns all columns of a top-level field, including the joiner that replaces them during a rewrite. row is a RowType, which
-// need not have the field.
+// ColumnsOf returns all columns of a top-level field. During a rewrite, these are the field's joiner, the columns that the joiner replaces,
+// and the columns that the field has gained since the rewrite began. row is a RowType, which need not have the field.
 func (s *Schema) ColumnsOf(row *datum.Type, name string) []*Column {
 	own := s.columnOf(row, name)
-	groups := s.Root.fields()
-	at := slices.IndexFunc(groups, func(group []*Column) bool { return slices.Contains(group, own) })
-	if at < 0 {
+	if own == nil {
 		return nil
 	}
-	joiner := s.Root.joinerOf(own.ID)
-	if joiner < 0 {
-		return groups[at]
+	found := s.Root.fieldWith(func(c *Column) bool { return c == own })
+	for _, joiner := range s.Root.Children {
+		isJoined := func(c *Column) bool { return slices.Contains(joiner.Joins, c.ID) }
+		isOwnJoiner := joiner == own || slices.ContainsFunc(found, isJoined)
+		if !isOwnJoiner || !s.Root.isJoining(joiner) {
+			continue
+		}
+		// Joins lists only the columns that existed when the rewrite began, so take the whole group of each listed column. A joiner has
+		// several groups if it joins the spellings of a declared field.
+		groups := slices.DeleteFunc(s.Root.fields(), func(group []*Column) bool { return !slices.ContainsFunc(group, isJoined) })
+		return append(slices.Concat(groups...), joiner)
 	}
-	replacement := s.Root.Children[joiner]
-	return slices.DeleteFunc(slices.Clone(s.Root.Children), func(c *Column) bool {
-		return c != replacement && !slices.Contains(replacement.Joins, c.ID)
-	})
+	return found
 }
 
 // columnOf returns one column of a top-level field, regardless of the column's type, or nil. row is a result of RowType.

@@ -136,3 +136,31 @@ func TestAPlaceholderKeepsTheNewestValueOfAnySpelling(t *testing.T) {
 	x.produce(0, "1", `{"DOC": `+quotedPlaceholder+`}`)
 	require.Equal(t, []string{"[new]"}, x.content("doc"))
 }
+
+// duringRewrite stores each value in its own file, declares the types, and runs only the first pass of a rewrite. The returned function
+// runs the remaining passes.
+func (x *upsertTable) duringRewrite(types string, values ...string) (finish func()) {
+	for _, value := range values {
+		x.send(value)
+	}
+	x.declare(types)
+	below := x.rewritePass(0)
+	require.NotZero(x, below, "the rewrite must still be running")
+	return func() {
+		for below != 0 {
+			below = x.rewritePass(below)
+		}
+	}
+}
+
+func TestAPlaceholderKeepsAValueWhoseColumnWasAddedDuringARewrite(t *testing.T) {
+	x := newLevel12Table(t, "json", true)
+	finish := x.duringRewrite("", `{"doc": {"a": "x"}}`, `{"doc": 1}`)
+	x.change("c", "1", `{"doc": 2.5}`)
+	require.Equal(t, "[2.5][<nil>][<nil>]", x.sorted("doc_3"))
+	x.change("u", "1", `{"doc": `+quotedPlaceholder+`}`)
+	require.Equal(t, "[2.5][<nil>][<nil>]", x.sorted("doc_3"))
+	finish()
+	x.rewrite()
+	require.Equal(t, `[1][2.5][{"a":"x"}]`, x.sorted("doc"))
+}

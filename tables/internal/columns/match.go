@@ -226,9 +226,10 @@ func (s *Schema) columnOf(row *datum.Type, name string) *Column {
 			field = &row.Fields[i]
 		}
 	}
+	// A joiner may match too, because only the joiner of a declared field takes a spelling that first appears during the rewrite.
 	for _, matches := range matchers {
 		for _, c := range s.Root.ownChildren() {
-			if matches(c, field) && !s.Root.isJoining(c) {
+			if matches(c, field) {
 				return c
 			}
 		}

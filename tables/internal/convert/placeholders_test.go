@@ -164,3 +164,16 @@ func TestAPlaceholderKeepsAValueWhoseColumnWasAddedDuringARewrite(t *testing.T) 
 	x.rewrite()
 	require.Equal(t, `[1][2.5][{"a":"x"}]`, x.sorted("doc"))
 }
+
+func TestAPlaceholderKeepsAValueWhoseSpellingFirstAppearedDuringARewrite(t *testing.T) {
+	x := newLevel12Table(t, "json", true)
+	finish := x.duringRewrite("doc:string", `{"doc": 1}`, `{"doc": 2}`)
+	x.change("c", "stored", `{"Doc": "a"}`)
+	x.change("u", "stored", `{"Doc": `+quotedPlaceholder+`}`)
+	for _, value := range []string{`{"doc": 3}`, `{"DOC": ` + quotedPlaceholder + `}`} {
+		x.produce(0, "same round", value)
+	}
+	x.send()
+	finish()
+	require.Equal(t, "[1][2][3][a]", x.sorted("doc"))
+}

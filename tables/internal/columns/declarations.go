@@ -245,6 +245,7 @@ func (f *plannedField) declareInPlace() bool {
 		c.Semantic = want.Semantic
 		c.innermost().IsOversized = false
 	}
-	c.AnySpelling = f.declaration.CanHave(c.Kind)
+	// As in joinerFor, a column never stops accepting all spellings, because the column may already hold values of other spellings.
+	c.AnySpelling = c.AnySpelling || f.declaration.CanHave(c.Kind)
 	return true
 }

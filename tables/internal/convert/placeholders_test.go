@@ -177,3 +177,14 @@ func TestAPlaceholderKeepsAValueWhoseSpellingFirstAppearedDuringARewrite(t *test
 	finish()
 	require.Equal(t, "[1][2][3][a]", x.sorted("doc"))
 }
+
+func TestAPlaceholderKeepsAValueOfAnySpellingAfterTheDeclarationMovesToANestedField(t *testing.T) {
+	x := newLevel12Table(t, "json", true)
+	finish := x.duringRewrite("doc:string", `{"doc": 1}`, `{"doc": 2}`)
+	x.change("c", "1", `{"Doc": "a"}`)
+	finish()
+	x.declare("doc.a:long")
+	x.rewrite()
+	x.change("u", "1", `{"Doc": `+quotedPlaceholder+`}`)
+	require.Equal(t, "[1][2][a]", x.sorted("doc"))
+}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"crypto"
+	"crypto/sha1"
 	"crypto/x509"
 	"encoding/pem"
 	"errors"
@@ -26,6 +27,9 @@ const (
 
 	jksMagic    = "\xfe\xed\xfe\xed"
 	pkcs12Magic = "\x30" // an ASN.1 sequence
+
+	// jksDigestPrefix is the fixed text that a JKS store's digest covers between the password and the contents.
+	jksDigestPrefix = "Mighty Aphrodite"
 )
 
 // StorePaths returns the files with certificates and keys that f names.
@@ -87,15 +91,22 @@ func privateKeyPEM(pkcs8 []byte) []byte {
 // loadJKS checks the store's digest only if there is a password, as Java does.
 func loadJKS(data []byte, password, passwordKey string) (keystore.KeyStore, error) {
 	store := keystore.New(keystore.WithOrderedAliases())
-	err := store.Load(bytes.NewReader(data), []byte(password))
+	in := bytes.NewReader(data)
+	err := store.Load(in, []byte(password))
 	onlyDigestDiffers := err != nil && err.Error() == "got invalid digest" // the library has no sentinel for it
 	switch {
-	case err == nil, onlyDigestDiffers && password == "":
-		return store, nil
+	case onlyDigestDiffers && password == "":
+		// The library cannot skip the check, so the digest, which it has read last, is replaced with that of the empty password.
+		entries := data[:len(data)-in.Len()-sha1.Size]
+		digest := sha1.Sum(slices.Concat([]byte(jksDigestPrefix), entries))
+		err = store.Load(bytes.NewReader(slices.Concat(entries, digest[:])), nil)
 	case onlyDigestDiffers:
 		return store, fmt.Errorf("%s is wrong", passwordKey)
 	}
-	return store, fmt.Errorf("the JKS store is corrupt: %w", err)
+	if err != nil {
+		return store, fmt.Errorf("the JKS store is corrupt: %w", err)
+	}
+	return store, nil
 }
 
 // trustedOfJKS includes the certificates of private keys, which Java trusts too.

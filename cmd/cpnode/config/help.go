@@ -31,7 +31,21 @@ func FlagHelp(flags *pflag.FlagSet, columns int) string {
 			first.AddFlag(f)
 		}
 	})
-	return first.FlagUsagesWrapped(columns) + groupsText.String()
+	return Usages(first, columns) + groupsText.String()
+}
+
+// Usages lists flags in pflag's format, but without the suffix [=true|false], which widens the help and repeats on every boolean flag.
+func Usages(flags *pflag.FlagSet, columns int) string {
+	plain := pflag.NewFlagSet("", pflag.ContinueOnError)
+	plain.SortFlags = flags.SortFlags
+	flags.VisitAll(func(f *pflag.Flag) {
+		shown := *f
+		if f.Value.Type() == "bool" {
+			shown.Value = struct{ pflag.Value }{f.Value} // hides the method IsBoolFlag, for which pflag adds the suffix
+		}
+		plain.AddFlag(&shown)
+	})
+	return plain.FlagUsagesWrapped(columns)
 }
 
 func typeOf(f *pflag.Flag) string {

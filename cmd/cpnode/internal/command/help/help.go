@@ -103,7 +103,7 @@ func shortFlagSections(c *cobra.Command) (sections []string) {
 		}
 	})
 	if shown.HasFlags() && c.HasParent() {
-		sections = append(sections, "Flags:\n"+strings.TrimRight(shown.FlagUsagesWrapped(helpColumns), " \n"))
+		sections = append(sections, "Flags:\n"+strings.TrimRight(config.Usages(shown, helpColumns), " \n"))
 	}
 	if connects {
 		return append(sections, "The command connects to "+connection.DefaultEndpoint+", or to --endpoints or --profile.\n"+

@@ -23,7 +23,20 @@ func (r *consumer) groupOptions() []kgo.Opt {
 	return []kgo.Opt{kgo.ConsumerGroup(r.Group), kgo.ConsumeTopics(r.Topic), kgo.DisableAutoCommit(), kgo.BlockRebalanceOnPoll(),
 		kgo.Balancers(kgo.RangeBalancer(), kgo.RoundRobinBalancer(), kgo.CooperativeStickyBalancer()),
 		kgo.OnPartitionsAssigned(r.onAssigned), kgo.OnPartitionsRevoked(r.onRevoked), kgo.OnPartitionsLost(r.onRevoked),
-		kgo.AdjustFetchOffsetsFn(r.onOffsets)}
+		kgo.AdjustFetchOffsetsFn(r.onOffsets), kgo.RetryTimeoutFn(groupRetryTimeout)}
+}
+
+// groupRetryTimeout returns how long the client library retries a request. The library retries silently, so an offset commit returns early
+// to the consumer, which warns of the outage and retries.
+func groupRetryTimeout(key int16) time.Duration {
+	const (
+		commitTimeout  = 2 * time.Second
+		sessionTimeout = 45 * time.Second // the library's default
+	)
+	if kmsg.Key(key) == kmsg.OffsetCommit {
+		return commitTimeout
+	}
+	return sessionTimeout
 }
 
 func (r *consumer) onAssigned(_ context.Context, _ *kgo.Client, added map[string][]int32) {

@@ -7,6 +7,9 @@ import (
 	"strings"
 )
 
+// formerNames maps the types that the standard library has moved to the aliases that remain, which the released lists use.
+var formerNames = map[string]string{"encoding/json/jsontext.Value": "encoding/json.RawMessage"}
+
 func (a *API) shorten(path string) string { return strings.TrimPrefix(path, a.module+"/") }
 
 func (a *API) qualify(o types.Object) string {
@@ -39,8 +42,12 @@ func (a *API) spell(t types.Type) string {
 		for argument := range t.TypeArgs().Types() {
 			arguments = append(arguments, a.spell(argument))
 		}
-		return cmp.Or(a.exposed[t.Obj()], a.qualify(t.Obj())) + bracketed(arguments)
+		name := a.qualify(t.Obj())
+		return cmp.Or(a.exposed[t.Obj()], formerNames[name], name) + bracketed(arguments)
 	default:
+		if types.Identical(t, types.Universe.Lookup("any").Type()) {
+			return "any"
+		}
 		return types.TypeString(t, func(p *types.Package) string { return a.shorten(p.Path()) })
 	}
 }

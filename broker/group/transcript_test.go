@@ -57,7 +57,8 @@ func (a *transcript) write(prefix string, m any) {
 func (a *transcript) json(v any) string {
 	text, err := json.Marshal(v)
 	require.NoError(a.t, err)
-	return memberID.ReplaceAllStringFunc(string(text), func(id string) string {
+	escaped := strings.ReplaceAll(string(text), "\ufffd", `\ufffd`) // the replacement for invalid UTF-8, as the recorded file spells it
+	return memberID.ReplaceAllStringFunc(escaped, func(id string) string {
 		if a.names[id] == "" {
 			a.names[id] = fmt.Sprint("m", len(a.names)+1)
 		}

@@ -32,8 +32,7 @@ steady() {
 	java) exec java -Xmx128m -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -cp 'lib/*' Steady.java "$addr" "$1" ;;
 	confluent-kafka | aiokafka) PYTHONPATH=lib exec python3 steady.py "$addr" "$1" ;;
 	franz-go | sarama | kafka-go) exec ./client "$addr" steady "$1" ;;
-	kafkajs) exec node steady.mjs "$addr" "$1" ;;
-	platformatic) exec node_modules/.bin/node steady.mjs "$addr" "$1" ;;
+	kafkajs | platformatic) exec node steady.mjs "$addr" "$1" ;;
 	esac
 }
 

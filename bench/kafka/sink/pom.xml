@@ -5,8 +5,8 @@
   <version>1</version>
   <!-- Iceberg publishes the jars of its sink, but no bundle of them. -->
   <properties>
-    <iceberg>1.10.1</iceberg>
-    <hadoop>3.4.1</hadoop>
+    <iceberg>1.12.0</iceberg>
+    <hadoop>3.5.0</hadoop>
   </properties>
   <dependencies>
     <dependency><groupId>org.apache.iceberg</groupId><artifactId>iceberg-kafka-connect</artifactId><version>${iceberg}</version></dependency>
@@ -15,4 +15,18 @@
     <dependency><groupId>org.apache.hadoop</groupId><artifactId>hadoop-client-api</artifactId><version>${hadoop}</version></dependency>
     <dependency><groupId>org.apache.hadoop</groupId><artifactId>hadoop-client-runtime</artifactId><version>${hadoop}</version></dependency>
   </dependencies>
+  <build>
+    <plugins>
+      <plugin>
+        <artifactId>maven-enforcer-plugin</artifactId>
+        <version>3.8.0</version>
+        <configuration>
+          <rules>
+            <requireJavaVersion><version>[25,)</version></requireJavaVersion>
+            <requireMavenVersion><version>[3.10,)</version></requireMavenVersion>
+          </rules>
+        </configuration>
+      </plugin>
+    </plugins>
+  </build>
 </project>

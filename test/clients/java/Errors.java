@@ -38,9 +38,9 @@ public class Errors {
         switch (args[1]) {
             case "consume" -> consume(config, topics, 0);
             case "overshoot" -> consume(config, topics, 1000);
-            case "produce" -> produce(config, topics.get(0));
-            case "transact" -> transact(config, topics.get(0));
-            case "stream" -> stream(config, topics.get(0));
+            case "produce" -> produce(config, topics.getFirst());
+            case "transact" -> transact(config, topics.getFirst());
+            case "stream" -> stream(config, topics.getFirst());
             default -> throw new IllegalArgumentException("unknown role " + args[1]);
         }
     }

@@ -43,7 +43,7 @@ public class Rounds {
             LockSupport.parkNanos(due - System.nanoTime());
             long began = System.nanoTime();
             if (commits) {
-                producers.get(0).beginTransaction();
+                producers.getFirst().beginTransaction();
             }
             for (int i = 1; i <= records; i++, sent++) {
                 boolean isTimed = !waits && i == records;
@@ -56,7 +56,7 @@ public class Rounds {
                 });
             }
             if (commits) {
-                producers.get(0).commitTransaction();
+                producers.getFirst().commitTransaction();
             } else if (waits) {
                 producers.forEach(KafkaProducer::flush);
             }

@@ -248,7 +248,7 @@ public class Shares {
     static ConsumerRecord<String, String> next(KafkaShareConsumer<String, String> consumer) throws Exception {
         var records = firstPoll(consumer);
         expect(1, records.size());
-        return records.get(0);
+        return records.getFirst();
     }
 
     static void commit(KafkaShareConsumer<String, String> consumer) {

@@ -73,7 +73,7 @@ public class WordCount {
             Thread.sleep(Math.max(start + 1000L * seconds * round / rounds - millis(), 0));
             bucket.add(size(new File(dir, "bucket")));
             for (Application a : applications) {
-                a.restore(bucket.get(bucket.size() - 1));
+                a.restore(bucket.getLast());
             }
             deleteCountedLines(applications);
         }
@@ -161,7 +161,7 @@ public class WordCount {
 
         long changelogBytes() throws Exception {
             String changelog = guarantee + "-counts-changelog";
-            int broker = admin.describeTopics(List.of(changelog)).allTopicNames().get().get(changelog).partitions().get(0).leader().id();
+            int broker = admin.describeTopics(List.of(changelog)).allTopicNames().get().get(changelog).partitions().getFirst().leader().id();
             var logDir = admin.describeLogDirs(List.of(broker)).allDescriptions().get().get(broker).values().iterator().next();
             return logDir.replicaInfos().get(new TopicPartition(changelog, 0)).size();
         }

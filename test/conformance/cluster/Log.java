@@ -39,7 +39,7 @@ record Log(Broker broker, TopicPartition partition) {
         var request = new DescribeProducersRequestData();
         request.topics().add(topic);
         var response = Wire.call(broker.harnessPort(), request, 0, new DescribeProducersResponseData());
-        var result = response.topics().iterator().next().partitions().get(0);
+        var result = response.topics().iterator().next().partitions().getFirst();
         Wire.check(result.errorCode(), result.errorMessage());
 
         Map<Long, ProducerStateEntry> entries = new HashMap<>();
@@ -54,7 +54,7 @@ record Log(Broker broker, TopicPartition partition) {
         var asked = new ListOffsetsPartition().setPartitionIndex(partition.partition()).setTimestamp(timestamp);
         var topic = new ListOffsetsTopic().setName(partition.topic()).setPartitions(List.of(asked));
         var request = new ListOffsetsRequestData().setReplicaId(ListOffsetsRequest.CONSUMER_REPLICA_ID).setTopics(List.of(topic));
-        var result = Wire.call(broker.harnessPort(), request, 7, new ListOffsetsResponseData()).topics().get(0).partitions().get(0);
+        var result = Wire.call(broker.harnessPort(), request, 7, new ListOffsetsResponseData()).topics().getFirst().partitions().getFirst();
         Wire.check(result.errorCode(), "ListOffsets of " + partition);
         return result.offset();
     }

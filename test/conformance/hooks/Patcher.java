@@ -66,7 +66,7 @@ public final class Patcher {
         if (type.getDeclaredMethods().filter(named(method)).isEmpty()) {
             throw new IllegalStateException(name + " has no method " + method);
         }
-        return builders.computeIfAbsent(name, absent -> new ByteBuddy().with(TypeValidation.DISABLED).redefine(type, locator));
+        return builders.computeIfAbsent(name, _ -> new ByteBuddy().with(TypeValidation.DISABLED).redefine(type, locator));
     }
 
     private static final class OnSend {

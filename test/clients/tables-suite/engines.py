@@ -104,9 +104,11 @@ class Spark:
         if setup.bucket:
             properties |= setup.bucket.properties() | {"client.region": setup.bucket.region, "s3.path-style-access": "true"}
         jars = ":".join(str(jar) for jar in setup.home.glob("jars/*.jar"))
+        # Netty avoids Unsafe on Java 25 unless it is allowed explicitly, and Spark's Arrow cannot allocate buffers without it.
+        java = "-XX:TieredStopAtLevel=1 -XX:+UseSerialGC --sun-misc-unsafe-memory-access=allow"
         os.environ["PYSPARK_SUBMIT_ARGS"] = " ".join([
             *setup.lines("Spark"), *[f"--conf spark.sql.catalog.cpnode.{key}={value}" for key, value in properties.items()],
-            f"--driver-class-path {jars} --driver-java-options '-XX:TieredStopAtLevel=1 -XX:+UseSerialGC' pyspark-shell"])
+            f"--driver-class-path {jars} --driver-java-options '{java}' pyspark-shell"])
         self.session = SparkSession.builder.master("local[1]").config(map={
             "spark.ui.enabled": False, "spark.driver.host": "127.0.0.1", "spark.sql.shuffle.partitions": 1,
             "spark.sql.warehouse.dir": str(setup.work / "warehouse"), "spark.local.dir": str(setup.work / "spark"),

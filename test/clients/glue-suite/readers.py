@@ -41,7 +41,8 @@ class PyIceberg:
 class Spark:
     def __init__(self, home: Path, work: Path) -> None:
         jars = ":".join(str(jar) for jar in home.glob("jars/*.jar"))
-        java = "-XX:TieredStopAtLevel=1 -XX:+UseSerialGC"
+        # Netty avoids Unsafe on Java 25 unless it is allowed explicitly, and Iceberg's Arrow cannot allocate buffers without it.
+        java = "-XX:TieredStopAtLevel=1 -XX:+UseSerialGC --sun-misc-unsafe-memory-access=allow"
         os.environ["PYSPARK_SUBMIT_ARGS"] = f"--driver-class-path {jars} --driver-java-options '{java}' pyspark-shell"
         catalog = {
             "": "org.apache.iceberg.spark.SparkCatalog", ".type": "glue", ".glue.endpoint": ENDPOINT, ".s3.endpoint": ENDPOINT,

@@ -32,6 +32,11 @@ jobs:
           go-version: 1.27.x
           check-latest: true
           cache: false # its one key would give all parts the cache of the part that ends first
+      - uses: actions/setup-java@v5
+        if: matrix.part == 'clients'
+        with:
+          distribution: temurin
+          java-version: 25
       - uses: actions/cache@v5
         with:
           path: |

@@ -57,6 +57,14 @@ jobs:
           go-version: ${{ env.GO_RELEASE }}
           check-latest: true
           cache: false
+      - uses: actions/setup-java@v5
+        if: matrix.part == 'conformance'
+        with:
+          distribution: temurin
+          java-version: 25
+      - name: Install Maven
+        if: matrix.part == 'conformance'
+        run: .ci/maven >>"$GITHUB_PATH"
       - name: Install the tools for packages
         if: matrix.part == 'reproducible' || matrix.part == 'package-test'
         run: |

@@ -107,7 +107,7 @@ func (p *peer) buildSink(ctx context.Context) (classPath string, _ error) {
 	p.onClose(func() { os.RemoveAll(dir) }) // --keep is for logs
 	classPath = strings.Join([]string{strings.TrimSpace(kafka), filepath.Join(dir, "jars", "*"), dir}, string(os.PathListSeparator))
 	for _, step := range [][]string{
-		{"mvn", "-q", "-B", "dependency:copy-dependencies", "-DincludeScope=runtime", "-DoutputDirectory=jars"},
+		{"mvn", "-q", "-B", "-itr", "enforcer:enforce", "dependency:copy-dependencies", "-DincludeScope=runtime", "-DoutputDirectory=jars"},
 		{"javac", "-proc:none", "-cp", classPath, "OrderConverter.java"},
 	} {
 		cmd := exec.CommandContext(ctx, step[0], step[1:]...)

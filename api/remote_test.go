@@ -78,8 +78,8 @@ func TestRemoteSaysWhyItIsNotReady(t *testing.T) {
 		gone := simtime.HTTPServer(t, http.NotFoundHandler())
 		gone.Close()
 		for text, endpoints := range map[string][]string{
-			"is unreachable":           {gone.URL},
-			"not a control plane node": {stranger.URL},
+			"is unreachable":                                     {gone.URL},
+			"not a control plane node":                           {stranger.URL},
 			"upgrade all nodes, then run cpnode cluster upgrade": {gone.URL, old.URL},
 		} {
 			r := remoteAt(t, "", endpoints...)

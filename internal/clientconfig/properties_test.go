@@ -26,7 +26,7 @@ func TestLoginFromProperties(t *testing.T) {
 	for text, password := range map[string]string{
 		`sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required username="ada" password="a\\"b; c";`: `a"b; c`,
 		"sasl.jaas.config: a.ScramLoginModule Required \\\n  password='x=y' \\\n  username = ada ; ":                            "x=y",
-		"sasl.username=ada\nsasl.password=secret ":                                                                              "secret",
+		"sasl.username=ada\nsasl.password=secret ": "secret",
 	} {
 		c, err := configOf(t, withSASL+"bootstrap.servers=a:1, b:2\n"+text)
 		require.NoError(t, err, text)

@@ -96,7 +96,7 @@ func loadJKS(data []byte, password, passwordKey string) (keystore.KeyStore, erro
 	onlyDigestDiffers := err != nil && err.Error() == "got invalid digest" // the library has no sentinel for it
 	switch {
 	case onlyDigestDiffers && password == "":
-		// The library cannot skip the check, so the digest, which it has read last, is replaced with that of the empty password.
+		// The library cannot skip the check, so the stored digest, which was read last, is replaced with a digest without a password.
 		entries := data[:len(data)-in.Len()-sha1.Size]
 		digest := sha1.Sum(slices.Concat([]byte(jksDigestPrefix), entries))
 		err = store.Load(bytes.NewReader(slices.Concat(entries, digest[:])), nil)

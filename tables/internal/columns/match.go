@@ -21,10 +21,26 @@ func bySpelling(c *Column, f *datum.Field) bool {
 	return c.AnySpelling && declared.SpellingKey(c.Source) == declared.SpellingKey(f.Name)
 }
 
-// matchers lists the matchers in order of precedence. A renamed field takes precedence over a new field that reuses the original name.
-// Names take precedence over Protobuf numbers, because Kafka Connect's converters number fields by position, so that dropping a field
-// renumbers other fields.
-var matchers = []matcher{byOtherName, bySource, byAlias, byNumber, bySpelling}
+// takesSpelling reports whether a child of c accepts field f as a spelling of the child's name. A record's field that has columns under its
+// own name stays with those columns, whatever its type, until a rewrite joins them with the child. The two spellings may be different
+// fields, so ColumnsOf does not search the child for such a field.
+func (c *Column) takesSpelling(child *Column, f *datum.Field) bool {
+	if !bySpelling(child, f) {
+		return false
+	}
+	own := c.fieldWith(func(other *Column) bool { return other.isNamed(f) })
+	isJoined := func(other *Column) bool {
+		return other == child || slices.Contains(child.Joins, other.ID) || c.AreJoined(other.ID, child.ID)
+	}
+	return own == nil || f.ColumnID != 0 || slices.ContainsFunc(own, isJoined)
+}
+
+// matchers returns the matchers for the children of c, in order of precedence. A renamed field takes precedence over a new field that
+// reuses the original name. Names take precedence over Protobuf numbers, because Kafka Connect's converters number fields by position, so
+// that dropping a field renumbers other fields.
+func (c *Column) matchers() []matcher {
+	return []matcher{byOtherName, bySource, byAlias, byNumber, c.takesSpelling}
+}
 
 // place matches the fields of t to the children of c. The result has the child's index for each field, or -1 if the field has no column.
 func (s *Schema) place(c *Column, t *datum.Type) []int {
@@ -44,7 +60,7 @@ func (s *Schema) place(c *Column, t *datum.Type) []int {
 		p.match(bySource)
 		return p.positions
 	}
-	for _, matches := range matchers {
+	for _, matches := range c.matchers() {
 		p.match(matches)
 	}
 	return p.positions
@@ -185,7 +201,7 @@ func (s *Schema) sharedColumnOf(c *Column, t *datum.Type, f *datum.Field) int {
 	return slices.IndexFunc(c.Children, func(child *Column) bool {
 		isJoiner := len(child.Joins) > 0 && (child.AnySpelling || !c.isJoining(child))
 		isJoinedName := (isFromReplacedStruct || isJoiner) && child.isNamed(f)
-		isJoinedSpelling := bySpelling(child, f) && (isFromReplacedStruct || !isSeparateSpelling(t, f))
+		isJoinedSpelling := c.takesSpelling(child, f) && (isFromReplacedStruct || !isSeparateSpelling(t, f))
 		return (isJoinedName || isJoinedSpelling) && s.canHold(child, f)
 	})
 }
@@ -227,7 +243,7 @@ func (s *Schema) columnOf(row *datum.Type, name string) *Column {
 		}
 	}
 	// A joiner may match too, because only the joiner of a declared field takes a spelling that first appears during the rewrite.
-	for _, matches := range matchers {
+	for _, matches := range s.Root.matchers() {
 		for _, c := range s.Root.ownChildren() {
 			if matches(c, field) {
 				return c

@@ -188,3 +188,30 @@ func TestAPlaceholderKeepsAValueOfAnySpellingAfterTheDeclarationMovesToANestedFi
 	x.change("u", "1", `{"Doc": `+quotedPlaceholder+`}`)
 	require.Equal(t, "[1][2][a]", x.sorted("doc"))
 }
+
+func TestAPlaceholderKeepsAValueOfANewTypeUnderASpellingWithItsOwnColumn(t *testing.T) {
+	x := newLevel12Table(t, "json", true)
+	x.send(`{"b": {"c": 1}}`, `{"B": "x"}`)
+	x.declare("b.a:long")
+	x.change("c", "1", `{"B": {"a": 7}}`)
+	x.change("u", "1", `{"B": `+quotedPlaceholder+`}`)
+	require.NotContains(t, x.sorted("_kafka"), "Debezium")
+	x.rewrite()
+	require.Equal(t, "[<nil>][map[a:7 c:<nil>]][map[a:<nil> c:1]]", x.sorted("b"))
+}
+
+func TestAValueOfANewTypeStaysOutOfTheColumnOfASeparateSpelling(t *testing.T) {
+	const connect = `{"schema": {"type": "struct", "fields": [{"field": "ID", "type": "int64"}]}, "payload": {"ID": 7}}`
+	for name, value := range map[string]string{"plain": `{"ID": 7}`, "connect": connect} {
+		t.Run(name, func(t *testing.T) {
+			x := newLevel12Table(t, "json", true)
+			x.declare("id:long")
+			x.send(`{"id": 1, "ID": true}`)
+			x.produce(0, "1", value)
+			x.send()
+			x.change("u", "1", `{"id": 2, "ID": `+quotedPlaceholder+`}`)
+			x.rewrite()
+			require.ElementsMatch(t, []string{"[1 true]", "[2 7]"}, x.content("id", "ID_2"))
+		})
+	}
+}

@@ -215,3 +215,13 @@ func TestAValueOfANewTypeStaysOutOfTheColumnOfASeparateSpelling(t *testing.T) {
 		})
 	}
 }
+
+func TestAPlaceholderDoesNotInheritFromASeparateSpelling(t *testing.T) {
+	x := newLevel12Table(t, "json", true)
+	x.declare("id:long")
+	x.send(`{"id": 1, "ID": true}`)
+	x.change("c", "1", `{"id": 2, "ID": []}`)
+	x.change("u", "1", `{"id": `+quotedPlaceholder+`, "ID": false}`)
+	require.ElementsMatch(t, []string{"[1 true]", "[2 false]"}, x.content("id", "ID_2"))
+	require.NotContains(t, x.sorted("_kafka"), `"ID":[]`)
+}

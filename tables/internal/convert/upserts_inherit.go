@@ -206,6 +206,7 @@ type transferKey struct {
 type transfer struct {
 	transferKey
 	columns []*columns.Column // the field's columns
+	others  []*columns.Column // the top-level columns of all other fields
 	// typ is the type of the result. The result has the kept fields of the own type, and then the taken fields of the earlier type.
 	typ         *datum.Type
 	kept, taken []int
@@ -218,6 +219,9 @@ func (h *inheritance) transferOf(key transferKey) *transfer {
 		return t
 	}
 	t := &transfer{transferKey: key, columns: h.schema.ColumnsOf(key.own, key.name), typ: datum.Of(datum.Struct)}
+	t.others = slices.DeleteFunc(slices.Clone(h.schema.Root.Children[columns.Builtins:]), func(c *columns.Column) bool {
+		return c.Plain || slices.Contains(t.columns, c)
+	})
 	hasOwnField := fieldOf(key.own, key.name) >= 0
 	for i, f := range key.own.Fields {
 		isReplaced := f.Name == key.name || (!hasOwnField && t.isNamed(f.Name))
@@ -247,13 +251,15 @@ func (t *transfer) isSameField(f *datum.Field) bool {
 }
 
 // isNamed reports whether the field to be inherited has ever had the given name. A former name does not count if another field of the
-// inheriting row now uses the name.
+// inheriting row now uses the name. Another spelling does not count if it has its own column, because it may be a different field.
 func (t *transfer) isNamed(name string) bool {
+	hasName := func(c *columns.Column) bool { return c.Source == name || slices.Contains(c.Also, name) }
 	return name == t.name || slices.ContainsFunc(t.columns, func(c *columns.Column) bool {
-		if c.AnySpelling && declared.SpellingKey(name) == declared.SpellingKey(t.name) {
+		isSpelling := c.AnySpelling && declared.SpellingKey(name) == declared.SpellingKey(t.name)
+		if isSpelling && !slices.ContainsFunc(t.others, hasName) {
 			return true
 		}
-		return (c.Source == name || slices.Contains(c.Also, name)) && fieldOf(t.own, name) < 0
+		return hasName(c) && fieldOf(t.own, name) < 0
 	})
 }
 

@@ -117,6 +117,13 @@ func (e *evolution) add(parent *Column, f *datum.Field, t *datum.Type, positions
 	if slices.ContainsFunc(parent.Children, isDeclaredColumn) {
 		return
 	}
+	// The same applies to a record's other spellings of the field, unless f is a different field or has its own pending declaration. A new
+	// column would hide the spelling's earlier values, which are stored in the declared column, from ColumnsOf.
+	takesSpelling := func(c *Column) bool { return parent.takesSpelling(c, f) }
+	mayBeSpelling := f.ColumnID == 0 && !f.AnySpelling && !f.Plain
+	if mayBeSpelling && slices.ContainsFunc(parent.Children, takesSpelling) && !isSeparateSpelling(t, f) {
+		return
+	}
 	// If f has doubles and the existing column has integers, the new double column may exceed MaxColumns. A revised table (feature level
 	// 11) joins the two columns automatically, which removes the integer column.
 	isIntegerForm := func(c *Column) bool { return c.isNamed(f) && isFractionalForm(c.Type(), f.Type) }

@@ -225,3 +225,17 @@ func TestAPlaceholderDoesNotInheritFromASeparateSpelling(t *testing.T) {
 	require.ElementsMatch(t, []string{"[1 true]", "[2 false]"}, x.content("id", "ID_2"))
 	require.NotContains(t, x.sorted("_kafka"), `"ID":[]`)
 }
+
+func TestAPlaceholderKeepsAValueAfterItsSpellingHadAValueThatIsNoObject(t *testing.T) {
+	x := newLevel12Table(t, "json", true)
+	x.send(`{"b": "x"}`)
+	x.declare("b.a:long")
+	x.send(`{"b": {"a": 1}}`)
+	x.change("c", "1", `{"B": {"a": 7}}`)
+	x.change("c", "2", `{"B": "y"}`)
+	for _, key := range []string{"1", "2"} {
+		x.change("u", key, `{"B": `+quotedPlaceholder+`}`)
+	}
+	require.Equal(t, "[<nil>][<nil>][map[a:1]][map[a:7]]", x.sorted("b_2"))
+	require.Contains(t, x.sorted("_kafka"), `other_fields:{"B":"y"}`)
+}

@@ -191,8 +191,10 @@ func (c *Column) dropReplaced() {
 	}
 }
 
-// inherit adds the names and numbers of a replaced column to c, so that c matches the replaced column's field.
+// inherit adds the names, spellings and numbers of a replaced column to c, so that c matches the replaced column's field.
 func (c *Column) inherit(replaced *Column) {
+	// The replaced column may have begun to accept all spellings after joinerFor created c.
+	c.AnySpelling = c.AnySpelling || replaced.AnySpelling
 	for _, name := range slices.Concat([]string{replaced.Source}, replaced.Also) {
 		if name != c.Source {
 			c.Also = appendUnique(c.Also, name)

@@ -239,3 +239,16 @@ func TestAPlaceholderKeepsAValueAfterItsSpellingHadAValueThatIsNoObject(t *testi
 	require.Equal(t, "[<nil>][<nil>][map[a:1]][map[a:7]]", x.sorted("b_2"))
 	require.Contains(t, x.sorted("_kafka"), `other_fields:{"B":"y"}`)
 }
+
+func TestAPlaceholderKeepsAValueOfAnySpellingOfAFieldDeclaredDuringARewrite(t *testing.T) {
+	x := newLevel12Table(t, "json", true)
+	finish := x.duringRewrite("", `{"b": {"c": 1}}`, `{"b": "x"}`)
+	x.declare("b.a:long")
+	x.send(`{"b": {"a": 1}}`)
+	x.change("c", "1", `{"B": {"a": 7}}`)
+	finish()
+	want := x.sorted("b")
+	require.Contains(t, want, `"a":7`)
+	x.change("u", "1", `{"B": `+quotedPlaceholder+`}`)
+	require.Equal(t, want, x.sorted("b"))
+}

@@ -36,8 +36,10 @@ func TestCloseDoesNotWaitForTheFileCleanerToArchiveTheLastChanges(t *testing.T) 
 		objects := &hangingEndMarker{Store: t.OpenDirectory(c.ObjectStore.Directory)}
 		c.Objects = objects
 		c.Archive.Interval = time.Hour // so that only the file cleaner makes the archiver look for the marker
-		c.Node.ClockSettle, c.ArchiveWindow = 0, time.Second
-		c.FileCleaner.Retention, c.FileCleaner.Interval = time.Second, time.Second
+		c.Node.ClockSettle = 0
+		c.ArchiveWindow = time.Second
+		c.FileCleaner.Retention = time.Second
+		c.FileCleaner.Interval = time.Second
 		s := t.StartReadyNode(c)
 		time.Sleep(time.Minute)
 

@@ -114,7 +114,7 @@ func TestDiskThatLiesIsFoundOut(t *testing.T) {
 	refused, opened := 0, 0
 	// Only about one image in twelve opens, and the images differ between runs, so the loop continues until an image has opened.
 	const maxImages = 1000
-	for refused+opened < *powerCuts || opened == 0 && refused < maxImages {
+	for refused+opened < *powerCuts || (opened == 0 && refused < maxImages) {
 		disk := crashdisk.New(nil)
 		from := past + r.IntN(len(events)-past)
 		for _, e := range events[:from+r.IntN(len(events)-from)] {

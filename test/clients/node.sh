@@ -62,7 +62,8 @@ old_release() {
 		mkdir -p "$work/source/broker/reader"
 		git -C ../.. archive $release | tar -x -C "$work/source"
 		sed 1,2d find_batches.go >"$work/source/broker/reader/main.go"
-		GOWORK=off go build -C "$work/source" -o "$work/built/" "${programs[@]}" || return 1
+		# Releases 0.4.0 to 0.7.0 do not compile with Go 1.27, where their JSON library lacks a function.
+		GOTOOLCHAIN=go1.26.8 GOWORK=off go build -C "$work/source" -o "$work/built/" "${programs[@]}" || return 1
 		mv -T "$work/built" "$old"
 	fi
 	echo "$old"

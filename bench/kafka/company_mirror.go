@@ -50,7 +50,7 @@ type companyCopy struct {
 func (c *companyCopy) follow(ctx, running context.Context, cluster *peer) error {
 	const distance = 100 * time.Millisecond
 	began := time.Now()
-	f, err := cluster.rebuildingRegion(ctx, distance)
+	f, err := cluster.countedRegion(ctx, distance, rebuildFlag)
 	if err != nil {
 		return err
 	}

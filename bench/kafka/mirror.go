@@ -32,7 +32,7 @@ type farRegion struct {
 	door  *s3sim.Door
 	// source and target are clients of the two buckets, as the mirror reaches them.
 	source, target objectstore.Store
-	// link carries the mirror's requests to the source. Only a region for rebuilding has a link.
+	// link carries the mirror's requests to the source. Only countedRegion sets the link.
 	link *regionLink
 	// droppedBefore is the time, in Unix ms, up to which dropReplaced has deleted the replaced objects.
 	droppedBefore int64
@@ -53,8 +53,8 @@ func (p *peer) regionAt(ctx context.Context, distance time.Duration) (*farRegion
 	return f, f.connectMirror(ctx, p.bucket, f.door.Endpoint())
 }
 
-// rebuildingRegion is a far region whose mirror rebuilds merged objects, and whose traffic to the source is counted.
-func (p *peer) rebuildingRegion(ctx context.Context, distance time.Duration) (*farRegion, error) {
+// countedRegion returns a far region whose traffic to the source is counted. Its mirror runs with mirrorFlags.
+func (p *peer) countedRegion(ctx context.Context, distance time.Duration, mirrorFlags ...string) (*farRegion, error) {
 	f, err := p.newRegion(distance)
 	if err != nil {
 		return nil, err
@@ -63,7 +63,7 @@ func (p *peer) rebuildingRegion(ctx context.Context, distance time.Duration) (*f
 		return nil, err
 	}
 	f.onClose(func() { _ = f.link.Close() }) // the measurement is over
-	f.args = append(f.args, "--rebuild")
+	f.args = append(f.args, mirrorFlags...)
 	return f, f.connectMirror(ctx, p.bucket, f.link.endpoint())
 }
 

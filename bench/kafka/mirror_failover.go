@@ -20,7 +20,7 @@ func (f *farRegion) failOver(ctx context.Context, s *stream, mirror *localcluste
 	}
 	// A growing lag and hedged uploads both lower the ratio of the buckets' rates, so the totals are compared too.
 	crossed := ratio(float64(f.link.bytes.Load())/mega, megabytes(s.sent))
-	f.run.atMost("bytes across regions for a byte of the records' values, in the whole run", crossed, maxTransfer, "")
+	f.reportCrossed("bytes across regions for a byte of the records' values, in the whole run", crossed)
 	s.closeProducers()
 	mirror.Kill()
 	s.peer.stopWatch()

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -19,7 +21,10 @@ import (
 // regionPrice is that of a GB between two regions.
 const regionPrice = 0.02
 
-// maxTransfer is the target for the bytes that cross regions for each byte produced.
+// rebuildFlag makes the mirror rebuild merged objects from the copy, instead of downloading them.
+const rebuildFlag = "--rebuild"
+
+// maxTransfer is the target of a rebuilding mirror for the bytes that cross regions for each byte produced.
 const maxTransfer = 1.2
 
 // mirrorSamples follow a mirror under load. All but lags are totals since its start.
@@ -35,27 +40,33 @@ type mirrorSamples struct {
 // mirrorLive measures the lag, the mirror's resources and its transfer, while a cluster with default settings writes and merges.
 // It ends with a failover to the copy.
 func mirrorLive(ctx context.Context, r *run) error {
+	return mirrorPartitions(ctx, r, size(r, 100, 10), 15*time.Second, rebuildFlag)
+}
+
+// mirrorDownload is mirrorLive with the mirror's default settings, with which the mirror downloads every merged object.
+func mirrorDownload(ctx context.Context, r *run) error {
 	return mirrorPartitions(ctx, r, size(r, 100, 10), 15*time.Second)
 }
 
 // mirrorWide is mirrorLive with so many partitions that a merged object takes dozens of log entries.
 func mirrorWide(ctx context.Context, r *run) error {
-	return mirrorPartitions(ctx, r, size(r, 1000, 50), 20*time.Second)
+	return mirrorPartitions(ctx, r, size(r, 1000, 50), 20*time.Second, rebuildFlag)
 }
 
-func mirrorPartitions(ctx context.Context, r *run, partitions int, maxLag time.Duration) error {
+func mirrorPartitions(ctx context.Context, r *run, partitions int, maxLag time.Duration, mirrorFlags ...string) error {
 	rate := size(r, 10.0, 1)
 	// Merging begins after a minute, and its second pass then comes in bursts, of which the measured time must hold several.
 	warmUp := size(r, 90*time.Second, time.Second)
 	length := r.length(4*time.Minute, 15*time.Second)
-	r.describe("a mirror of %s MB/s in %d partitions, for %s s", number(rate), partitions, number((warmUp + length).Seconds()))
+	command := strings.Join(append([]string{"archive mirror"}, mirrorFlags...), " ")
+	r.describe("`%s` of %s MB/s in %d partitions, for %s s", command, number(rate), partitions, number((warmUp + length).Seconds()))
 	return r.onCpnode(ctx, func(ctx context.Context, p *peer) error {
 		settings := []clientSetting{linger(100 * time.Millisecond)}
 		s, err := p.stream(ctx, streamConfig{partitions: partitions, route: viaBucket, producers: zones, settings: settings})
 		if err != nil {
 			return err
 		}
-		f, err := p.rebuildingRegion(ctx, mirrorDistance)
+		f, err := p.countedRegion(ctx, mirrorDistance, mirrorFlags...)
 		if err != nil {
 			return err
 		}
@@ -107,7 +118,7 @@ func (f *farRegion) measureLive(
 	r.atMost("its highest lag", samples.lags.quantile(1)/1000, maxLag.Seconds(), " s")
 	r.noteLoad()
 	r.atMost("peak anonymous memory of the mirror", float64(peak)/mebi, mirrorMemory, " MiB")
-	r.reportTransfer(samples, warmUp, warmUp+length)
+	f.reportTransfer(samples, warmUp, warmUp+length)
 	return nil
 }
 
@@ -182,14 +193,24 @@ func (f *farRegion) dropReplaced(ctx context.Context, plane *api.Client) error {
 	return errors.Join(f.target.Delete(ctx, keys)...)
 }
 
-func (r *run) reportTransfer(s mirrorSamples, from, to time.Duration) {
+// reportCrossed reports a ratio of the bytes that crossed regions. The target applies only to a mirror that rebuilds.
+func (f *farRegion) reportCrossed(figure string, factor float64) {
+	if slices.Contains(f.args, rebuildFlag) {
+		f.run.atMost(figure, factor, maxTransfer, "")
+		return
+	}
+	f.run.note(figure, factor, "")
+}
+
+func (f *farRegion) reportTransfer(s mirrorSamples, from, to time.Duration) {
+	r := f.run
 	perSecond := func(total series) float64 { return total.between(from, to).slope() }
 	const month = 30 * 24 * time.Hour
 	factor := ratio(perSecond(s.crossed), perSecond(s.produced))
 	r.atMost("CPU of the mirror, with merging under way", perSecond(s.cpu), 0.3, " cores")
 	r.note("its CPU for a MB that it copies", 1000*ratio(perSecond(s.cpu), perSecond(s.copied)/mega), " ms")
 	r.note("bytes put into the copy for a byte produced", ratio(perSecond(s.copied), perSecond(s.produced)), "")
-	r.atMost("bytes across regions for a byte produced", factor, maxTransfer, "")
+	f.reportCrossed("bytes across regions for a byte produced", factor)
 	transfer := factor * billRate * mega * month.Seconds() / cost.Gigabyte * regionPrice
 	r.report("a month of transfer between regions at 10 MB/s", "$"+number(transfer), target{})
 	requests := cost.ListPrices().OfRequests(perSecond(s.puts), perSecond(s.reads))

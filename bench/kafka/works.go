@@ -59,6 +59,7 @@ func CheckoutWorks() *Works {
 		{name: "scrub-produce", measure: scrubProduce, limit: 15 * time.Minute, extra: true, set: scrubSet},
 
 		{name: "mirror-live", measure: mirrorLive, limit: 14 * time.Minute, extra: true, set: mirrorSet},
+		{name: "mirror-download", measure: mirrorDownload, limit: 14 * time.Minute, extra: true, set: mirrorSet},
 		{name: "mirror-wide", measure: mirrorWide, limit: 14 * time.Minute, extra: true, set: mirrorSet},
 		{name: "mirror-first", measure: mirrorFirst, limit: 10 * time.Minute, extra: true, set: mirrorSet},
 		{name: "mirror-requests", measure: mirrorRequests, limit: 8 * time.Minute, extra: true, set: mirrorSet},

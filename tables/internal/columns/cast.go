@@ -18,6 +18,7 @@ func (c *Column) CastFrom(field string, t *datum.Type) Cast {
 	if c.IsDeclared() {
 		return declared.Cast(field, t, c.Type())
 	}
+	// The values come from a legacy column that ignored Kafka Connect's types, and c has the logical type, such as a date for an int.
 	if cast := upgrade(t, c.Type()); cast != nil {
 		return cast
 	}
@@ -74,6 +75,7 @@ func (c *Column) toDecimal(t *datum.Type) Cast {
 	}
 }
 
+// mayRound reports whether the column can store a rounded form of a number, which only a double or a decimal column does.
 func (c *Column) mayRound() bool { return c.Kind == datum.Double || c.Kind == datum.Decimal }
 
 // fromOriginal converts the JSON text of a number that a rewrite has taken from _kafka.other_fields.

@@ -72,7 +72,8 @@ func (s *Schema) WithDeclaredUnits(tree *declared.Field) *Schema {
 	return &e.Schema
 }
 
-// EvolveDeclared is Evolve for a table with declarations.
+// EvolveDeclared is Evolve for a table with declarations. A declared field without a column (a pending field) gets a column of the declared
+// type, instead of the field's type in row.
 func (s *Schema) EvolveDeclared(row *datum.Type, declarations *declared.Field) *Schema {
 	if !declarations.IsPending() {
 		return s.Evolve(row)
@@ -94,10 +95,12 @@ func (s *Schema) DeclaredTypes() map[int]string {
 	return types
 }
 
-// Convertible returns the ids of the columns for which a rewrite can take the original value from _kafka.other_fields and convert the value
-// again. These are the declared columns, and the double and decimal columns that the running rewrite replaces with a declared column.
-// stored is the type of the rows in a data file. A column is omitted if stored also has the column's joiner, because the joiner would not
-// receive the original value.
+// Convertible returns the ids of the columns for which a rewrite can convert the original value again. If the conversion to a column's type
+// rounds or rejects a value, the row keeps the original value in _kafka.other_fields. A rewrite can therefore repair the row once the user
+// has declared a better type. stored is the type of the rows in a data file.
+//
+// The result has the declared columns. It also has the double and decimal columns that the running rewrite replaces with a declared column,
+// because those columns may have rounded a number.
 func (s *Schema) Convertible(stored *datum.Type) map[int]bool {
 	ids := map[int]bool{}
 	// isRedeclared means that a declared joiner replaces a column that encloses t.
@@ -112,6 +115,8 @@ func (s *Schema) Convertible(stored *datum.Type) map[int]bool {
 			hasReplacement := joiner >= 0 && positionOf(parent.Children[joiner]) >= 0
 			becomesDeclared := isRedeclared || (joiner >= 0 && parent.Children[joiner].IsDeclared())
 			switch {
+			// Skip c if the file does not have c, or if c is itself a joiner of the running rewrite. Also skip c if the file has c's joiner
+			// too: the joiner is then copied from its own stored value, and would not receive the original value.
 			case at < 0 || hasReplacement || parent.isJoining(c):
 			case c.IsDeclared() || (becomesDeclared && c.mayRound()):
 				ids[c.ID] = true

@@ -17,6 +17,8 @@ func (s *Schema) DropCandidates(mayDropField func(id int) bool) map[int]bool {
 	s.Root.eachField(func(group []*Column) {
 		for _, member := range group {
 			for _, leaf := range member.Leaves() {
+				// In a field that is not split, only a primitive column or a list of primitives counts here. eachField visits the fields of
+				// a struct separately.
 				if len(group) > 1 || (leaf == member.withinLists() && mayDropField(leaf.ID)) {
 					candidates[leaf.ID] = true
 				}
@@ -26,7 +28,8 @@ func (s *Schema) DropCandidates(mayDropField func(id int) bool) map[int]bool {
 	return candidates
 }
 
-// eachField calls visit for the fields at all levels, except within maps and within split fields.
+// eachField calls visit with the columns of each field within c, at all levels. eachField skips plain columns and maps, and does not
+// descend into a split field.
 func (c *Column) eachField(visit func(group []*Column)) {
 	for _, group := range c.withinLists().fields() {
 		if group[0].Plain || group[0].withinLists().Kind == datum.Map {

@@ -58,7 +58,8 @@ func (e *evolution) merge(c *Column, t *datum.Type) {
 	}
 }
 
-// promote widens a primitive column to hold values of type t, if Iceberg allows the type promotion.
+// promote widens a primitive column to hold values of type t, if Iceberg allows the type promotion. Iceberg allows int to long, float to
+// double, and a higher precision for a decimal.
 func (e *evolution) promote(c *Column, t *datum.Type) {
 	e.markOversized(c, t)
 	// A legacy table does not convert values. Any other table needs a type that holds both the old and the new values.
@@ -175,14 +176,15 @@ func (e *evolution) create(f *datum.Field) *Column {
 		fits = e.columnsLeft >= 0
 	}
 	if !fits {
-		*e = before
+		*e = before // give back the ids and the column count that c and its children have used
 		return nil
 	}
 	return c
 }
 
-// identify records on column c the names or the Protobuf number that identify field f in other versions of the record's schema. A name is
-// not recorded if another field of t, the struct type around f, uses the name. A column has one number for each message.
+// identify records on column c the names or the Protobuf number that identify field f in other versions of the record's schema, so that the
+// field keeps its column after a rename. A name is not recorded if another field of t, the struct type around f, uses the name. A column
+// has one number for each message.
 func (e *evolution) identify(parent, c *Column, f *datum.Field, t *datum.Type) {
 	switch {
 	case e.IsLegacy():

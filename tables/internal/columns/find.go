@@ -12,7 +12,7 @@ import (
 func (s *Schema) Find(path string) []*Column { return s.find(path, (*Column).fieldNamed) }
 
 // FindNamesakes is like Find, but also returns the columns of other fields that once had the names on the path. Such columns exist after a
-// field was renamed and its name was reused.
+// field was renamed and its name was reused. An erasure by column searches all these columns.
 func (s *Schema) FindNamesakes(path string) []*Column {
 	return s.find(path, func(parent *Column, name string) []*Column {
 		found := slices.Clip(parent.fieldNamed(name))
@@ -87,8 +87,9 @@ func (s *Schema) TextColumns(path string) (found []*Column) {
 	return found
 }
 
-// LastingPath replaces each name on a path with the name of the field's first column, which the field keeps after a rewrite. The result is
-// "" if there is no such field.
+// LastingPath returns the form of a path that stays valid after a rewrite. Each name is replaced with the name of the field's first column,
+// which the field keeps. For example, amount_2, the second column of a split field, becomes amount. The result is "" if there is no such
+// field.
 func (s *Schema) LastingPath(path string) string {
 	var names []string
 	given := strings.Split(path, ".")
@@ -139,7 +140,8 @@ func (s *Schema) LeavesNamedBy(wanted func(field string) bool) (ids []int) {
 	return ids
 }
 
-// NamedBy returns the paths of the table's own columns, of any type, whose field has a wanted name.
+// NamedBy returns the paths of the table's own columns, of any type, whose field has a wanted name. An erasure uses NamedBy to find the
+// columns that are named after an erased key or value.
 func (s *Schema) NamedBy(wanted func(field string) bool) []string { return s.Root.namedBy("", wanted) }
 
 // namedBy is Schema.NamedBy for the columns within c. prefix is the path of c, with a trailing dot.

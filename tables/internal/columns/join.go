@@ -12,7 +12,8 @@ import (
 // untyped is the Semantic of a column that was created while its table ignored Kafka Connect's types.
 const untyped = "cpnode.Untyped"
 
-// upgrade returns the Cast from an untyped column's values to the field's current type, or nil if there is no such Cast.
+// upgrade returns the Cast from an untyped column's values to the field's current type, or nil if there is no such Cast. For example, a
+// legacy table stored a Debezium date as an int, which the Cast converts to a date.
 func upgrade(stored, typed *datum.Type) Cast {
 	if stored.Semantic != untyped || typed.Semantic == untyped {
 		return nil
@@ -29,8 +30,11 @@ var (
 	times   = []datum.Kind{datum.Date, datum.Timestamp, datum.TimestampTZ}
 )
 
-// join returns the narrowest type that can hold the values of both types. A declared type always wins. If the earlier column was created
-// without Kafka Connect's types, the later, typed form wins.
+// join returns the narrowest type that can hold the values of both types, such as string for a long and a string. A rewrite gives a joiner
+// this type.
+//
+// A declared type always wins. If the earlier column was created without Kafka Connect's types, the later, typed form wins. For example, a
+// legacy table stored a Debezium date as an int, and the join of that int and a date is a date.
 func join(earlier, later *datum.Type) *datum.Type {
 	switch {
 	case declared.Is(earlier.Semantic):
@@ -39,6 +43,7 @@ func join(earlier, later *datum.Type) *datum.Type {
 		return later
 	}
 	joined := &datum.Type{Kind: joinKinds(earlier.Kind, later.Kind)}
+	// A Semantic names a logical type, such as io.debezium.time.Date, and is kept only if no value changes its kind.
 	if joined.Kind == earlier.Kind && joined.Kind == later.Kind {
 		joined.Semantic = earlier.Semantic
 	}

@@ -21,9 +21,9 @@ func bySpelling(c *Column, f *datum.Field) bool {
 	return c.AnySpelling && declared.SpellingKey(c.Source) == declared.SpellingKey(f.Name)
 }
 
-// takesSpelling reports whether a child of c accepts field f as a spelling of the child's name. A record's field that has columns under its
-// own name stays with those columns, whatever its type, until a rewrite joins them with the child. The two spellings may be different
-// fields, so ColumnsOf does not search the child for such a field.
+// takesSpelling reports whether a child of c accepts field f as a spelling of the child's name, as the declared column amount accepts the
+// field Amount. A record's field that has columns under its own name stays with those columns, whatever its type, until a rewrite joins
+// them with the child. The two spellings may be different fields, so ColumnsOf does not search the child for such a field.
 func (c *Column) takesSpelling(child *Column, f *datum.Field) bool {
 	if !bySpelling(child, f) {
 		return false
@@ -32,6 +32,7 @@ func (c *Column) takesSpelling(child *Column, f *datum.Field) bool {
 	isJoined := func(other *Column) bool {
 		return other == child || slices.Contains(child.Joins, other.ID) || c.AreJoined(other.ID, child.ID)
 	}
+	// The child accepts f if f has no columns under its own name, was read from a data file, or has columns that are joined with the child.
 	return own == nil || f.ColumnID != 0 || slices.ContainsFunc(own, isJoined)
 }
 
@@ -207,7 +208,8 @@ func (s *Schema) sharedColumnOf(c *Column, t *datum.Type, f *datum.Field) int {
 }
 
 // ColumnsOf returns all columns of a top-level field. During a rewrite, these are the field's joiner, the columns that the joiner replaces,
-// and the columns that the field has gained since the rewrite began. row is a RowType, which need not have the field.
+// and the columns that the field has gained since the rewrite began. row is a RowType, which need not have the field. An upsert table uses
+// ColumnsOf to copy a whole field from a key's earlier row.
 func (s *Schema) ColumnsOf(row *datum.Type, name string) []*Column {
 	own := s.columnOf(row, name)
 	if own == nil {

@@ -75,7 +75,7 @@ func (s *Schema) BeginRewrite(plan Plan) *Schema {
 		e.merge(e.Root, e.RowType(nil, PlainType(plain)))
 	}
 	for _, c := range e.plainColumns() {
-		c.Retired = plain == 0
+		c.Retired = plain == 0 // 0 means that values without a schema are now decoded into columns
 	}
 	e.Root.each(func(c *Column) { c.IsOversized = c.IsOversized || plan.Oversized[c.ID] })
 	e.addJoiners(e.Root, "", declared.NewTree(plan.Declarations), &plan)
@@ -115,6 +115,7 @@ func (e *evolution) capsScaleOf(c *Column) bool { return e.IsRevised && c.IsOver
 // the field's schema declares more than Iceberg's 38 digits, and that the scale leaves fewer than 20 digits before the point.
 func (s *Schema) MayBeOversized(c *Column) bool {
 	hasLongFraction := c.Precision == datum.MaxPrecision && c.Scale > connect.CappedScale && !c.IsDeclared()
+	// A table that is not revised may have columns from release 0.6.0, which did not record the precision of the record's schema.
 	return c.IsOversized || (hasLongFraction && !s.IsRevised)
 }
 
@@ -153,6 +154,7 @@ func (c *Column) isJoining(child *Column) bool {
 	return len(child.Joins) > 0 && slices.ContainsFunc(c.Children, func(other *Column) bool { return other.ID == child.Joins[0] })
 }
 
+// dropJoining removes the children that are joiners of the running rewrite, which leaves the columns that queries still use.
 func (c *Column) dropJoining() { c.Children = slices.DeleteFunc(slices.Clone(c.Children), c.isJoining) }
 
 // EndRewrite returns the schema without the columns that the rewrite has replaced.
@@ -206,8 +208,8 @@ func (c *Column) inherit(replaced *Column) {
 }
 
 // Continuing returns the schema to use after the table is rewound to an earlier version, whose schema is s. The result is the current
-// schema, unless a rewrite has begun or ended since s. After a rewrite, the result is a copy of s whose ids continue after the current
-// schema's ids.
+// schema, which can still read the earlier files, unless a rewrite has begun or ended since s. After a rewrite, the result is a copy of s
+// whose ids continue after the current schema's ids, so that no schema id or column id is assigned twice.
 func (s *Schema) Continuing(current *Schema) *Schema {
 	if s.Generation == current.Generation {
 		return current

@@ -62,6 +62,7 @@ func PlainType(kind datum.Kind) *datum.Type {
 }
 
 // OwnType returns a struct type with the columns that hold the fields of record values, and how many primitive columns may still be added.
+// Type inference for plain JSON starts from this type.
 func (s *Schema) OwnType() (_ *datum.Type, columnsLeft int) {
 	own := s.Root.clone()
 	own.Children = slices.DeleteFunc(own.ownChildren(), func(c *Column) bool { return c.Plain })
@@ -70,7 +71,8 @@ func (s *Schema) OwnType() (_ *datum.Type, columnsLeft int) {
 }
 
 // WithoutRedeclared returns the schema without the columns that the running rewrite replaces with declared columns. When records are
-// decoded with the result, their numbers reach the declared columns with all digits.
+// decoded with the result, their numbers reach the declared columns with all digits. Otherwise type inference would read such a field as
+// the old column's type, and a double could round the number first.
 func (s *Schema) WithoutRedeclared() *Schema {
 	without := *s
 	without.Root = s.Root.clone()

@@ -12,7 +12,8 @@ import (
 // column. The two spellings are probably one field, unless some record has both.
 
 // Respelled finds the children whose field names differ from an earlier field only in spelling. The result maps the id of each such child
-// to the column ids of the earlier fields. If the user has declared both spellings, they count as different fields.
+// to the column ids of the earlier fields, for example from the column Amount_2 to the column amount. If the user has declared both
+// spellings, they count as different fields.
 func (c *Column) Respelled() map[int][]int {
 	respelled := map[int][]int{}
 	byKey := map[string][]int{}
@@ -64,7 +65,7 @@ func isSeparateSpelling(t *datum.Type, f *datum.Field) bool {
 }
 
 // SeparateSpellings returns the paths of the fields of t that are spelled like an earlier field of the same struct, but are different
-// fields.
+// fields. For example, the result is ID for a schema that has both id and ID.
 func SeparateSpellings(t *datum.Type) (paths []string) { return appendSeparate(nil, "", t) }
 
 // appendSeparate appends the SeparateSpellings of t to paths. prefix is the path of t, with a trailing dot.
@@ -91,7 +92,8 @@ func appendSeparate(paths []string, prefix string, t *datum.Type) []string {
 	return paths
 }
 
-// OtherSpellings returns the paths of the columns that match a path only if differences in spelling are ignored.
+// OtherSpellings returns the paths of the columns that match a path only if differences in spelling are ignored. For example, the result
+// for email is Email_2, the column of the field Email. An erasure by email does not search that column, so the user must be warned.
 func (s *Schema) OtherSpellings(path string) (others []string) {
 	named := s.FindNamesakes(path)
 	keys := s.SpellingKeys(path)

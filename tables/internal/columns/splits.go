@@ -89,6 +89,7 @@ func (s *Schema) plainColumns() (plain []*Column) {
 		isPlain := c.Plain
 		if s.IsLegacy() && c.Source == plainName {
 			isPlain = c.Kind == datum.Binary
+			// A string column counts only if it is the first own column, or comes after another plain column.
 			if c.Kind == datum.String {
 				isPlain = i == 0 || len(plain) > 0
 			}
@@ -119,7 +120,9 @@ func (c *Column) AreJoined(a, b int) bool {
 	return c.joinerOf(a) >= 0 && c.joinerOf(a) == c.joinerOf(b)
 }
 
-// Unfed returns the table's own top-level fields that get no value from a RowType. Each field is returned as the list of its columns.
+// Unfed returns the table's own top-level fields that row, a RowType, does not feed: no field of row is stored in any of their columns.
+// Each field is returned as the list of its columns, and plain columns are omitted. An upsert table uses Unfed to detect the columns that
+// the source database has dropped.
 func (s *Schema) Unfed(row *datum.Type) [][]*Column {
 	fed := map[int]bool{}
 	for _, at := range s.place(s.Root, row) {

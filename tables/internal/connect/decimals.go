@@ -168,6 +168,7 @@ func Rescale(a *datum.Arena, field string, n *big.Int, scale int64, to *datum.Ty
 	}
 	divisor := datum.PowerOfTen(excess)
 	quotient, remainder := new(big.Int).QuoRem(n, divisor, new(big.Int))
+	// Round away from zero if the remainder is at least half of the divisor.
 	if remainder.Lsh(remainder, 1).CmpAbs(divisor) >= 0 {
 		quotient.Add(quotient, big.NewInt(int64(n.Sign())))
 	}

@@ -23,6 +23,7 @@ type envelopeReader struct {
 
 func (r *envelopeReader) Type() *datum.Type { return r.root.typ }
 
+// Read decodes a record's payload. Meter aborts the decoding if the record exceeds the arena's budget for one record.
 func (r *envelopeReader) Read(record []byte, a *datum.Arena) (datum.Value, error) {
 	return a.Meter(func() (datum.Value, error) { return r.read(record, a) })
 }

@@ -41,7 +41,8 @@ func (r Rules) Reader(inner datum.Reader) datum.Reader {
 
 // Upgrade returns the conversion for values that release 0.5.0 stored without regard to their logical type. stored is the old column's
 // type, and typed is the type that Reader now gives the field. The result is nil if release 0.5.0 could not have created the old column for
-// such a field. Upgrade only uses the Kind, Precision, Scale and Semantic of typed.
+// such a field. Upgrade only uses the Kind, Precision, Scale and Semantic of typed. For example, a Debezium date was stored as an int, and
+// the conversion turns the int into a date.
 func Upgrade(stored, typed *datum.Type) func(a *datum.Arena, v *datum.Value) datum.Value {
 	convert := conversionOf(stored, typed)
 	if convert == nil || stored.Kind == datum.JSON { // only an exact reader returns decimals as JSON
@@ -58,6 +59,8 @@ type reader struct {
 
 func (r *reader) Type() *datum.Type { return r.typ }
 
+// Read decodes a record with the inner reader, and converts the logical types in place. Meter makes both steps share the arena's budget for
+// one record.
 func (r *reader) Read(record []byte, a *datum.Arena) (datum.Value, error) {
 	return a.Meter(func() (datum.Value, error) {
 		v, err := r.inner.Read(record, a)

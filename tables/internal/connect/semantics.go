@@ -63,6 +63,7 @@ func (r Rules) tableType(t *datum.Type) *datum.Type {
 	typed := &datum.Type{Name: t.Name, Semantic: t.Semantic}
 	scalar, hasRule := rules[t.Semantic]
 	switch {
+	// Base64 text with a declared precision and scale holds the unscaled bytes of a decimal.
 	case t.Semantic == datum.Base64 && t.Declared != nil:
 		r.setDecimal(typed, t)
 	case hasRule:

@@ -264,6 +264,7 @@ var microsecondDigits = map[string]int{"s": 6, "ms": 3}
 // microsOfNumber converts an epoch number in the given unit to Unix microseconds.
 func microsOfNumber(text, unit string) (micros int64, isValid bool) {
 	n, isNumber, _ := scaledInteger(text, microsecondDigits[unit])
+	// Microseconds and nanoseconds have no entry in microsecondDigits, so n is still in the given unit.
 	if unit == "ns" {
 		n = time.Unix(0, n).UnixMicro()
 	}

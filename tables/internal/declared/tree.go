@@ -13,7 +13,7 @@ import (
 )
 
 // SpellingKey returns the same key for all spellings of a name. Spellings differ only in case and in the separators between words, so SQL
-// engines cannot distinguish their columns.
+// engines cannot distinguish their columns. For example, user-id and User_ID have the key user_id, but userId has another key.
 func SpellingKey(name string) string {
 	return strings.Map(func(r rune) rune {
 		if strings.ContainsRune("- .:,", r) {
@@ -137,6 +137,7 @@ func (f *Field) closestName(t *datum.Type, child *Field) (name string) {
 }
 
 // CanHave reports whether the declaration can apply to a field of this kind. A field containing declared fields must be a struct or a list.
+// For example, a declaration of address.zip cannot apply to an address that is a string.
 func (f *Field) CanHave(kind datum.Kind) bool {
 	return f.Type != nil || kind == datum.Struct || kind == datum.List
 }

@@ -48,7 +48,8 @@ func New(known *datum.Type, columnsLeft int, declarations *declared.Field) *Infe
 	return &Inference{root: fixedNode(known, declarations), columnsLeft: columnsLeft, freeStructs: columnsLeft}
 }
 
-// Observe extends the type so that it holds a record. A record that is not JSON changes nothing.
+// Observe extends the type so that it holds a record. A record that is not JSON changes nothing. The record is scanned again if the first
+// scan shows that two spellings are different fields (see recordFilled), so that each spelling gets its own member.
 func (in *Inference) Observe(record []byte) {
 	in.mustRepeat = false
 	in.observeRecord(record)
@@ -193,7 +194,8 @@ func (in *Inference) extend(parent *node, name []byte, kind datum.Kind) *node {
 }
 
 // observeValue observes a value for which begin has been called. The result is n, or a new, wider list if n is a fixed list that cannot
-// hold the elements.
+// hold the elements. For example, if a string arrives in a fixed list of integers, the result is a list of strings, which becomes another
+// variant.
 func (in *Inference) observeValue(n *node, kind datum.Kind, at position) *node {
 	switch n.kind {
 	case datum.Struct:

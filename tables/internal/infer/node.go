@@ -28,8 +28,8 @@ type member struct {
 	*node
 }
 
-// fixedNode returns the fixed node for an existing column's type, or nil if JSON has no such type. A column with a declared type receives
-// JSON text, and converts the text.
+// fixedNode returns the fixed node for an existing column's type, or nil if JSON has no such type, as for a date. A column with a declared
+// type receives JSON text, and converts the text.
 func fixedNode(t *datum.Type, declarations *declared.Field) *node {
 	n := &node{kind: t.Kind, isFixed: true, declarations: declarations}
 	if declared.Is(t.Semantic) {
@@ -75,7 +75,8 @@ func (n *node) add(name string, child *node, takesAnySpelling bool) {
 	n.members = append(n.members, member{name, child})
 }
 
-// canHold reports whether a field of one kind can hold a value of another kind.
+// canHold reports whether a field of one kind can hold a value of another kind. A double holds integers, a string holds any primitive value
+// as text, and JSON holds every value.
 func canHold(field, value datum.Kind) bool {
 	switch field {
 	case value, datum.JSON:

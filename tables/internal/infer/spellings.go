@@ -42,7 +42,7 @@ func (s *spellings) isAlternative(name string) bool {
 }
 
 // takerOf returns the member that receives the values of a name without a member: the declared field with another spelling of the name, or
-// else the name itself. The member may not exist yet.
+// else the name itself. The member may not exist yet. For example, if amount is declared, the result for Amount is amount.
 func (n *node) takerOf(name string) string {
 	// A record had both this name and the taker, so the name is a different field.
 	if n.spellings.separate[name] {

@@ -91,7 +91,8 @@ func (n *node) fits(t *datum.Type) bool {
 	return n.Kind == datum.Struct || n.children[last].fits(t.Fields[last].Type)
 }
 
-// choose returns the source that supplies a column's value: the first source whose field is present, or else the last source.
+// choose returns the source that supplies a column's value: the first source whose field is present, or else the last source. A column has
+// several sources if it stores several fields, as a joiner does for the columns that it replaces.
 func choose(part []source, fields []datum.Value) source {
 	for _, s := range part[:len(part)-1] {
 		if fields[s.field].Present {
@@ -101,7 +102,8 @@ func choose(part []source, fields []datum.Value) source {
 	return part[len(part)-1]
 }
 
-// item returns the binding of an item of a list or a map.
+// item returns the binding of an item of a list or a map. A list has one part for all elements. The items of a map alternate between the
+// key's part and the value's part.
 func (b *binding) item(i int) *binding { return b.parts[i%len(b.parts)][0].binding }
 
 // cells returns how many Parquet values are written for v. A null struct takes one value in each of the struct's columns.

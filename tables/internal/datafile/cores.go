@@ -32,6 +32,8 @@ type Cores struct {
 func NewCores(cores int, produced func() uint64) *Cores {
 	whileIdle := int64(min(cores, maxCores))
 	whileBusy := int64(min(max(cores/2, 1), maxCores))
+	// One semaphore enforces both limits. It has whileIdle * whileBusy units, so a weight of whileBusy admits whileIdle encodings, and a
+	// weight of whileIdle admits whileBusy encodings.
 	return &Cores{units: semaphore.NewWeighted(whileIdle * whileBusy), idleUnits: whileBusy, busyUnits: whileIdle, produced: produced}
 }
 

@@ -24,7 +24,8 @@ type File struct {
 	content chunks
 }
 
-// NewFile returns a file without rows.
+// NewFile returns a file without rows. The file's metadata reserves a blank value for the checksum, which Close fills in. The page buffers
+// of all columns share about allPages bytes, so a wide table gets smaller pages.
 func NewFile(layout *Layout) *File {
 	const allPages, minPage, maxPage = 8 << 20, 8 << 10, 256 << 10
 	options := []parquet.WriterOption{

@@ -165,6 +165,7 @@ func decimalType(precision int) parquet.Type {
 	return parquet.FixedLenByteArrayType(decimalBytes(precision))
 }
 
+// decimalBytes returns the fewest bytes that hold a number with the given count of decimal digits, plus a sign bit.
 func decimalBytes(precision int) int {
 	return int(math.Ceil((float64(precision)*math.Log2(10) + 1) / 8))
 }

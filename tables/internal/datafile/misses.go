@@ -18,7 +18,7 @@ func (b *binding) countMissed(row *datum.Value, tally *missed.Tally) {
 
 // MissCounter returns a function that adds a stored row of type t to the tally, based on which columns hold the row's values. The rows need
 // only the columns of the fields with several spellings, _timestamp, and any part of _kafka. The resulting tally is therefore accurate only
-// for spellings.
+// for spellings. The audit of an older table uses MissCounter to count the rows that were not counted when they were written.
 func (l *Layout) MissCounter(t *datum.Type, tally *missed.Tally) func(row *datum.Value) {
 	b := bind(l.Schema, l.root, t)
 	return func(row *datum.Value) {

@@ -118,7 +118,7 @@ func (b *binding) appendRest(text []byte, v *datum.Value) []byte {
 }
 
 // restNameBytes returns the total size of the field names in the rest of v, which is written as JSON. A list repeats the names for each
-// item.
+// item. The JSON can therefore be far larger than the record, so isWithinBudget limits this size before the JSON is built.
 func (b *binding) restNameBytes(v *datum.Value) (size int) {
 	switch {
 	case !b.partial:

@@ -43,7 +43,9 @@ func (f *File) BeginRowGroup() *RowGroup {
 }
 
 // Add adds a row of type t, a result of Schema.RowType that the file's schema already covers. size is the number of values within the row.
-// The row's bytes must stay unchanged until the next Flush. Add reports false, and adds nothing, if the row would take too much memory.
+// The row's bytes must stay unchanged until the next Flush. Add reports false, and adds nothing, if the row would take too much memory. A
+// size of 0 skips that check. Add also stores the row's rest in the row's _kafka.other_fields, and counts the row in g.Missed if queries
+// would miss a value.
 func (g *RowGroup) Add(t *datum.Type, row *datum.Value, size int) bool {
 	b := g.bindings[t]
 	if b == nil {

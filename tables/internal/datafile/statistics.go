@@ -95,7 +95,8 @@ func unscaledOf(v parquet.Value) []byte {
 	return bytes.Clone(v.ByteArray())
 }
 
-// shortest removes the leading bytes of a two's complement number that only repeat the sign.
+// shortest removes the leading bytes of a two's complement number that only repeat the sign. Iceberg requires this form for the bounds of a
+// decimal.
 func shortest(b []byte) []byte {
 	for len(b) > 1 && b[0] == byte(int8(b[1])>>7) {
 		b = b[1:]
@@ -113,7 +114,7 @@ func truncateText(text []byte, maxBytes int) []byte {
 }
 
 // truncateUpperBound returns a truncated upper bound for text, by incrementing the last character of a prefix. The result is nil if there
-// is no such bound.
+// is no such bound. For example, "apple" with maxBytes 3 becomes "apq", because the plain prefix "app" would sort before the text.
 func truncateUpperBound(text []byte, maxBytes int) []byte {
 	prefix := truncateText(text, maxBytes)
 	if len(prefix) == len(text) {

@@ -47,7 +47,8 @@ func HasNewGaps(t *ops.DescribeTableResponse, absent *missed.Absent) bool {
 }
 
 // mayHaveLostTombstones reports whether an upsert table may have missed a tombstone in a partition that was compacted before the table read
-// it. Compaction keeps the last record of each key, so the table is correct unless a tombstone expired before the table could read it.
+// it. Compaction keeps the last record of each key, so the table is correct unless a tombstone expired before the table could read it. A
+// tombstone may have expired if the table has been behind for longer than the topic's delete.retention.ms.
 func mayHaveLostTombstones(job *Job, p *ops.TablePartition) bool {
 	t := job.Table
 	// The table has no row that a tombstone could delete, or has already read past the compacted range.
@@ -115,6 +116,7 @@ func (u *upserts) beginningAfter(before missed.Beginning) missed.Beginning {
 		return before
 	case u.truncates || slices.ContainsFunc(u.changes, func(c change) bool { return c.beginsSnapshot }):
 		return ""
+	// opRead marks a row of a Debezium snapshot.
 	case before == missed.BeginningUnknown && slices.ContainsFunc(u.changes, func(c change) bool { return c.op == opRead }):
 		return ""
 	case before == missed.BeginningUnknown && !slices.ContainsFunc(u.changes, func(c change) bool { return c.isDebezium }):

@@ -131,7 +131,8 @@ func (a *audit) sample(ctx context.Context, e *iceberg.Entry) error {
 }
 
 // recordKey records whether a row has an undecoded key that looks like the output of Kafka's LongSerializer, in a table that decodes other
-// keys. keys holds the raw key, followed by the decoded key's columns.
+// keys. keys holds the raw key, followed by the decoded key's columns. Such a key suggests that the decoded keys are numbers too, which
+// were mistaken for keys with a schema id. Different keys may then share one row.
 func (a *audit) recordKey(keys []datum.Value) {
 	isDecoded := slices.ContainsFunc(keys[1:], func(v datum.Value) bool { return v.Present })
 	if len(a.decodedKeyIDs) > 0 && !isDecoded && schemaframe.LooksLikeLong(keys[0].Bytes) {

@@ -37,6 +37,7 @@ func newAborts(listed []kmsg.FetchResponseTopicPartitionAbortedTransaction) abor
 func (a aborts) hides(b recordbatch.Batch) bool {
 	producer := b.ProducerID()
 	hasBegun := func(first int64) bool { return first <= lastOffset(b) }
+	// A marker ends the producer's transaction, so forget the producer's aborted transactions that began before the marker.
 	if b.IsControl() {
 		a[producer] = slices.DeleteFunc(a[producer], hasBegun)
 		return true

@@ -76,9 +76,12 @@ func (d *days) add(ctx context.Context, r row, key, value decoding) error {
 	return nil
 }
 
+// isFull reports whether the round should stop reading, because its files have reached the size limit, or because decoding has taken too
+// much work (see budget.go).
 func (d *days) isFull() bool { return d.expectedBytes() >= d.MaxBytes || d.work.Load() >= 2*maxWork }
 
-// expectedBytes estimates the size of the files, if the round ended now.
+// expectedBytes estimates the size of the files, if the round ended now. The estimate applies the compression ratio of the row groups
+// encoded so far to all rows.
 func (d *days) expectedBytes() int64 {
 	encoded := d.encoded.Load()
 	if encoded == 0 {

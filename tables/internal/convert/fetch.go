@@ -78,7 +78,8 @@ func (f *fetcher) fetchAll(ctx context.Context, take takeFunc) (err error) {
 
 // due moves the partitions that may be fetched now to the front of pending, and returns their number. With inStep, the partitions advance
 // together by record timestamp. The slowest partition has the lowest latestMs (the highest timestamp read), and is always due. Another
-// partition waits if beganMs, its latestMs before the last response, was already higher.
+// partition waits if beganMs, its latestMs before the last response, was already higher. An upsert table's round sets inStep, because
+// endTogether discards the records that are ahead of the slowest partition.
 func (f *fetcher) due() int {
 	if !f.inStep {
 		return len(f.pending)

@@ -12,7 +12,8 @@ import (
 )
 
 // ExactSplits returns the splits whose integers can all be converted to doubles exactly. A split is a field that has both an integer column
-// and a double column. ExactSplits scans the integer columns of the given files.
+// and a double column. ExactSplits scans the integer columns of the given files. Only the returned splits may be joined automatically,
+// because joining any other split could change a value.
 func ExactSplits(
 	ctx context.Context, folder *iceberg.Folder, schema *columns.Schema, splits []columns.NumberSplit, files []iceberg.Entry,
 ) ([]columns.NumberSplit, error) {

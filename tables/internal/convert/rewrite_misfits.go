@@ -129,8 +129,8 @@ func fieldNamed(fields []datum.Field, name string) int {
 	return -1
 }
 
-// wasRounded reports whether text is the original of a number rounded by an undeclared column. If so, _kafka.error has a message under the
-// field's own name, other than a misfit message.
+// wasRounded reports whether text is the original of a number that an undeclared double or decimal column has rounded. The evidence is in
+// _kafka.error, which then has a message under the field's own name, other than a misfit message.
 func (r *restoration) wasRounded(f *datum.Field, text jsontext.Value) bool {
 	isNumber := text.Kind() == '0' || text.Kind() == '"' // a decimal is in quotes
 	isOwn := func(name string) bool { return name == f.Name }
@@ -141,7 +141,8 @@ func (r *restoration) wasRounded(f *datum.Field, text jsontext.Value) bool {
 // text replaces the value only if the value is a rounded form of the text. Any other text is a leftover, such as the members without a
 // column. take only records the replacement in r.originals, and replaceValues applies it.
 func (r *restoration) take(path string, f *datum.Field, v *datum.Value, text jsontext.Value) jsontext.Value {
-	// r.inexact lists the fields that the row's _kafka.error reports as misfits.
+	// r.inexact lists the fields that the row's _kafka.error reports as misfits. isRounded is thus about a declared column, whereas
+	// wasRounded is about an undeclared column.
 	isRounded := slices.Contains(r.inexact, declared.SpellingKey(path)) && (text.Kind() != '{' || f.Type.Kind == datum.List)
 	switch {
 	case text.Kind() == 'n':

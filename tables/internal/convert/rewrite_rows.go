@@ -60,7 +60,8 @@ func storedHeaders(stored *datum.Value) (headers []kgo.RecordHeader) {
 }
 
 // findShapes finds the rows of a file with a raw record value, which the rewrite decodes into columns. The rows' shapes are stored in
-// f.redecoding.
+// f.redecoding. The rewrite reads each such file twice, because the decoded rows may add columns, and all columns must be known before a
+// file is written.
 func (w *rewriter) findShapes(ctx context.Context, f *storedFile) error {
 	reader, err := f.open(w.Schema.Root)
 	// An upsert table decodes only plain JSON again (see isJSONRow), and only a table with the JSON format has type inference.
@@ -123,6 +124,8 @@ func isJSONRow(stored *datum.Value, d decoding) bool {
 	return d.reader == observed && isAboutFields
 }
 
+// ignoringFull returns nil for errFull, which here means that the limit on schema lookups was reached. The row is then copied without
+// decoding, and the rewrite continues.
 func ignoringFull(err error) error {
 	if errors.Is(err, errFull) {
 		return nil
@@ -179,8 +182,8 @@ func (c *rowCopier) add(stored *datum.Value, how redecoding) error {
 	return c.endRow(&v)
 }
 
-// addInheritor decodes a stored row's raw JSON value that has placeholders. The fields with placeholders keep the stored row's values. If
-// the decoded row is too large, the stored row is written instead.
+// addInheritor decodes a stored row's raw JSON value that has placeholders. The fields with placeholders keep the stored row's values,
+// which the row inherited when it was first written. If the decoded row is too large, the stored row is written instead.
 func (c *rowCopier) addInheritor(stored *datum.Value, r *row) error {
 	earlier := &typedRow{value: datum.Nested(slices.Clone(stored.Items))}
 	earlier.value.Items[columns.Kafka].Items = slices.Clone(stored.Items[columns.Kafka].Items) // redecode modifies the stored items
@@ -204,7 +207,7 @@ func (c *rowCopier) nameSchema(stored *datum.Value, r *row) {
 	kafka := stored.Items[columns.Kafka].Items
 	if at := fieldOf(c.stored.Fields[columns.Kafka].Type, "schema_id"); at >= 0 {
 		kafka[at] = datum.Value{Present: r.schemaID != 0, Int: int64(r.schemaID)}
-		kafka[at+1] = r.shape.name
+		kafka[at+1] = r.shape.name // schema_name follows schema_id
 	}
 }
 

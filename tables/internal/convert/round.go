@@ -18,7 +18,7 @@
 //   - The struct column _kafka holds a record's metadata. _kafka.value keeps a raw value that the columns cannot hold, _kafka.error gives
 //     the reason, and _kafka.other_fields keeps the values without a column as JSON.
 //   - A misfit is a value that does not fit the type declared in table.column.types. A misfit is kept in _kafka.other_fields.
-//   - Spellings are field names that differ only in case or word separators, such as userId and user_id.
+//   - Spellings are field names that differ only in case or word separators, such as user-id and User_ID.
 //   - A rewrite copies a table's files to a new schema. An erasure removes the rows with given keys or values, as for a GDPR request.
 //   - A Share holds a table's record batches, prefetched together with other tables' batches.
 //   - A sink turns a round's rows into files: days for an append table, and upserts for an upsert table. The methods of upserts identify a
@@ -156,6 +156,7 @@ func (r *round) finish(ctx context.Context, result *Result) error {
 	if r.HasLevel11 && r.Base.IsRewriting() {
 		result.Ledger.Recount.Add(result.Missed.Lasting)
 	}
+	// confirmMisses is about failed schema lookups, not missed rows. It fails the round if an undelete could still restore the schemas.
 	return cmp.Or(err, r.confirmMisses(ctx))
 }
 

@@ -157,7 +157,7 @@ func (r *row) decode(a *datum.Arena) datum.Value {
 	if r.shape.key != nil {
 		// An undecodable key is not an error: the key's bytes are stored anyway, and a plain number may look like a schema id.
 		if key, err := a.Read(r.shape.key, r.key[r.keyFrom:]); err == nil {
-			kafka[len(kafka)-1] = key
+			kafka[len(kafka)-1] = key // _kafka.decoded_key is the last field
 		}
 	}
 	isDecoded := r.decodeInto(fields, a)

@@ -92,6 +92,7 @@ func (t *transcoder) Read(text []byte, a *datum.Arena) (datum.Value, error) {
 }
 
 // typesOf returns the types of the latest versions of a subject, oldest first. A Protobuf schema contributes the type of the first message.
+// The rewrite of a legacy table uses the types to learn which columns belong to the same field.
 func (l *lookups) typesOf(ctx context.Context, subject string) (types []*datum.Type, _ error) {
 	const maxVersions = 100
 	ctx = sr.WithParams(ctx, sr.ShowDeleted)

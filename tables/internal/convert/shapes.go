@@ -34,7 +34,8 @@ func newShape(schema *columns.Schema, key, value datum.Reader) *shape {
 	return s
 }
 
-// decodes reports whether a row of this shape can be larger than its record.
+// decodes reports whether the key or the value is decoded into columns, rather than kept whole. Only then can a row of this shape be larger
+// than its record.
 func (s *shape) decodes() bool {
 	_, isPlain := s.value.(*plain)
 	return s.key != nil || (s.value != nil && !isPlain)

@@ -96,7 +96,8 @@ func (u *upserts) momentOf(i int32) *iceberg.Moment {
 }
 
 // add hashes a record's key, extracts the record's change event, and buffers the record. add returns errFull if the round is full, and
-// errAwaitsErasure if the record could inherit a value that a pending erasure must remove.
+// errAwaitsErasure if the record could inherit a value that a pending erasure must remove. A record that lookBack rereads starts as stale,
+// and produces a row only if search finds the row that an earlier round wrote for the record.
 func (u *upserts) add(_ context.Context, r row, key, value decoding) error {
 	if !u.isLookingBack && u.isFull() {
 		return errFull
@@ -115,6 +116,7 @@ func (u *upserts) add(_ context.Context, r row, key, value decoding) error {
 		return errAwaitsErasure
 	}
 	c.isPlainJSON = value.reader == observed
+	// Record the fields of a plain JSON key only for a Debezium event, in which a change of the fields reveals a new primary key.
 	if c.op != "" && key.reader == nil { // other producers may give the keys of one topic different members
 		c.keyForm = u.keyForms.ofJSON(r.key)
 	}
@@ -215,8 +217,8 @@ func (u *upserts) unwrap(r *row, value decoding) (event, decoding) {
 	return e, value
 }
 
-// hashOf returns the hash of a key and, if the key has a schema, the key's schema name and fields. A key that does not decode completely is
-// hashed as bytes.
+// hashOf returns the hash of a key and, if the key has a schema, the key's schema name and fields. A decoded key is hashed by value (see
+// package rowkey), so that a new schema id does not make it a different key. A key that does not decode completely is hashed as bytes.
 func (u *upserts) hashOf(key []byte, d decoding) (keyHash, *keyForm) {
 	if d.reader == nil {
 		return u.hashOfUndecoded(key), nil

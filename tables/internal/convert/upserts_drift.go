@@ -133,7 +133,8 @@ func (u *upserts) recordChangedKey(result *Result, rows int64) {
 }
 
 // isKeyedByAnotherColumn reports whether a single-field key has moved to another column, as opposed to being renamed. After a move, the
-// key's earlier field is still a column of the row.
+// key's earlier field is still a column of the row. For example, if the key changes from id to email and the row still has id, the primary
+// key has moved. The hash of such a key ignores the field's name, so keyForm.continues cannot detect the move.
 func (u *upserts) isKeyedByAnotherColumn(i int32, earlier *missed.Key) bool {
 	form := u.changes[i].keyForm
 	hasAnotherName := len(earlier.Fields) == 1 && form.Schema == earlier.Schema && form.Fields[0] != earlier.Fields[0]
@@ -189,11 +190,12 @@ func (u *upserts) isDatabaseRow(i int32) bool {
 	return isDebezium && s.isStruct
 }
 
-// fieldsMissingFrom returns the table's top-level fields that record i does not have, not even as null. Each field is returned as the list
-// of its columns.
+// fieldsMissingFrom returns the table's top-level fields that record i does not have, not even as null. Debezium sends every column of a
+// database row, so the database has dropped or renamed such a field. Each field is returned as the list of its columns.
 func (u *upserts) fieldsMissingFrom(i int32) [][]*columns.Column {
 	schema := u.layout.Schema
 	if !u.changes[i].isPlainJSON {
+		// Unfed returns the fields whose columns get no value from the record's type.
 		return schema.Unfed(u.rows[i].shape.typ)
 	}
 	members := membersOf(u.rows[i].value)
@@ -201,7 +203,9 @@ func (u *upserts) fieldsMissingFrom(i int32) [][]*columns.Column {
 	for name := range members {
 		keys[declared.SpellingKey(name)] = true
 	}
-	// The shape of plain JSON does not show which members this record has. So start from all fields, and remove the record's members.
+	// The shape of plain JSON does not show which members this record has. So start from all fields, which is what Unfed returns for an
+	// empty row type, and remove the record's members. members is nil if the value is not a valid JSON object. Such a value reveals nothing
+	// about the database's columns, so no field is reported.
 	return slices.DeleteFunc(schema.Unfed(schema.RowType(nil, nil)), func(field []*columns.Column) bool {
 		return members == nil || members[field[0].Source] != nil || (field[0].AnySpelling && keys[declared.SpellingKey(field[0].Source)])
 	})

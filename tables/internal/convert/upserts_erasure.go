@@ -20,6 +20,7 @@ func (j *Job) erasureEnd(partition int32) int64 {
 	return 0
 }
 
+// followsErasure reports whether an erasure is pending, and the record was appended after the erasure was requested.
 func (j *Job) followsErasure(r *row) bool {
 	return j.ErasureEnds != nil && r.offset >= j.erasureEnd(r.partition)
 }

@@ -33,7 +33,8 @@ func (r *typedRow) otherFields() layers {
 	return layersOf(r.kafka(columns.OtherFields).Bytes)
 }
 
-// clearPlaceholders makes the fields with a placeholder null, and returns their names.
+// clearPlaceholders makes the fields with a placeholder null, and returns their names. Decoding a placeholder as the field's type may have
+// reported a loss, such as rounding. Those messages are removed from _kafka.error, and _kafka.value is cleared if no other message remains.
 func (r *typedRow) clearPlaceholders() (missing []string) {
 	for at := columns.Builtins; at < len(r.value.Items); at++ {
 		if isPlaceholder(r.typ.Fields[at].Type, &r.value.Items[at]) {
@@ -51,8 +52,8 @@ func (r *typedRow) clearPlaceholders() (missing []string) {
 	return missing
 }
 
-// keepWhole replaces the row's _kafka.value, if not null. The placeholders must stay in the text, so that a rewrite that decodes the text
-// again knows which fields were inherited.
+// keepWhole replaces the row's _kafka.value, if not null, with value: the text from before the placeholders were replaced with null. The
+// placeholders must stay in the text, so that a rewrite that decodes the text again knows which fields were inherited.
 func (r *typedRow) keepWhole(value []byte) {
 	if raw := r.kafka(columns.RawValue); raw.Present {
 		raw.Bytes = value

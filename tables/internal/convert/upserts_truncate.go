@@ -45,6 +45,7 @@ func (s *sources) anyHasRows() bool {
 	return slices.Contains(slices.Collect(maps.Values(s.hasRows)), true)
 }
 
+// isNew reports whether the table knows other sources, but has seen no event from this source.
 func (s *sources) isNew(source string) bool {
 	_, isKnown := s.hasRows[source]
 	return !isKnown && len(s.hasRows) > 0

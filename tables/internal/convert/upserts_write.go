@@ -82,6 +82,7 @@ func (w *rowWriter) write(ctx context.Context, i int32, stored *typedRow) error 
 	}
 	whole := r.value
 	var missing []string
+	// In plain JSON, first take the earlier values that still exist as text. fill copies the remaining fields from the earlier rows.
 	if c.hasPlaceholders && c.isPlainJSON {
 		whole = w.completeText(i, stored)
 		r.value, missing = withoutPlaceholders(whole)

@@ -13,7 +13,8 @@ import (
 )
 
 // Of returns the canonical text of a non-null value. Numbers have no trailing zeros in their fractions, and null fields are ignored. A
-// struct in which only the first field is set has the same text as the first field.
+// struct in which only the first field is set has the same text as the first field. For example, the long 7, the decimal 7.00 and the
+// struct {id: 7} all have the text 7, so they are the same key.
 func Of(t *datum.Type, v *datum.Value) []byte {
 	switch t.Kind {
 	case datum.String, datum.Binary:
@@ -26,7 +27,8 @@ func Of(t *datum.Type, v *datum.Value) []byte {
 	return []byte(datum.TextOf(t, v))
 }
 
-// WithNames is like Of for a struct, but includes the field's name even if only the first field is set.
+// WithNames is like Of for a struct, but includes the field's name even if only the first field is set. An erasure tries this form too,
+// because a request may give a key as a JSON object, such as {"id": 7}.
 func WithNames(t *datum.Type, v *datum.Value) []byte { return list(membersOf(t, v)) }
 
 // membersOf returns the non-null fields of a struct, with their canonical texts.

@@ -39,9 +39,11 @@ func Digits(sum uint32) string { return fmt.Sprintf("%08x", sum) }
 // InFooter returns the position of the seal's digits in the footer of a Parquet file, or -1. The digits come after the column bounds.
 func InFooter(footer []byte) int { return after(footer, inParquet, bytes.LastIndex) }
 
-// after returns the position that follows a marker, or -1. A marker is the fixed text before the seal's digits. If there is no intact
-// marker, a marker with one corrupt byte is accepted. Otherwise a file with a corrupt marker would be mistaken for a file from an earlier
-// release, which has no seal. index searches from the start or from the end.
+// after returns the position that follows a marker, or -1. A marker is the fixed text before the seal's digits. index is bytes.Index or
+// bytes.LastIndex, and so selects the first or the last occurrence.
+//
+// If there is no intact marker, a marker with one corrupt byte is accepted. Without this tolerance, a file with a corrupt marker would be
+// mistaken for a file from an earlier release, which has no seal.
 func after(content []byte, marker string, index func(content, part []byte) int) int {
 	half := len(marker) / 2
 	// One corrupt byte leaves half of the marker intact.

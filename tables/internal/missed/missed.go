@@ -91,7 +91,8 @@ func (c *Count) Add(other Count) {
 	}
 }
 
-// within returns the count capped at a table's row count.
+// within returns the count capped at a table's row count. An empty table has no missed rows, and keeps only the record of which spellings
+// are different fields.
 func (c Count) within(rows int64) Count {
 	if rows <= 0 {
 		return Count{Spellings: c.Spellings.Separate()}

@@ -26,6 +26,7 @@ func (t *Tally) Add(other *Tally) {
 	t.Lasting.Add(other.Lasting)
 }
 
+// record marks the current row as missed both now and after the running rewrite, and lists the affected field.
 func (t *Tally) record(name string, cause Cause) {
 	t.isMissedNow = true
 	t.isMissedLater = true
@@ -34,7 +35,7 @@ func (t *Tally) record(name string, cause Cause) {
 }
 
 // NoteSplit records that a value of the current row is in a later column of a split field. isJoined means that a rewrite is joining the
-// field's columns.
+// field's columns. The row is then missed only until the rewrite ends.
 func (t *Tally) NoteSplit(path string, isJoined bool) {
 	if !isJoined {
 		t.record(path, Split)
@@ -65,7 +66,8 @@ func (t *Tally) NoteRespelled(path string, isJoined bool) {
 	}
 }
 
-// NoteSeparate records that a record had two spellings of a field's name, which are therefore different fields.
+// NoteSeparate records that a record had two spellings of a field's name, which are therefore different fields. isProven means that a
+// schema had both spellings, or that a record had non-null values for both. A declared type then no longer joins the spellings.
 func (t *Tally) NoteSeparate(path string, isProven bool) {
 	t.Now.Spellings.add(Spelling{Path: path, IsSeparate: true, IsProven: isProven})
 	t.Lasting.Spellings.add(Spelling{Path: path, IsSeparate: true, IsProven: isProven})
@@ -133,7 +135,8 @@ func fieldOfLoss(part []byte) string {
 	return name
 }
 
-// Losses returns the parts of a _kafka.error about the wanted fields.
+// Losses returns the parts of a _kafka.error about the wanted fields. Each part reports one value that was not stored exactly, such as: the
+// field "price" has too many digits.
 func Losses(failure []byte, isWanted func(field string) bool) (parts []string) {
 	for _, part := range loss.FindAll(failure, -1) {
 		if isWanted(fieldOfLoss(part)) {

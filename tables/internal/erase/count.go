@@ -50,10 +50,13 @@ func (c *Count) InOrder(digests []byte) (rows []int64) {
 	return rows
 }
 
-// NamedColumns returns the paths of the columns whose field name equals a wanted key or value.
+// NamedColumns returns the paths of the columns whose field name equals a wanted key or value. An erasure removes rows but not column
+// names, so the user is warned about these columns.
 func (s *Search) NamedColumns() []string { return s.schema.NamedBy(s.isWantedName()) }
 
-// isWantedName returns a function that reports whether a field name equals a wanted key or value.
+// isWantedName returns a function that reports whether a field name equals a wanted key or value. Plain JSON may use data as member names,
+// as in {"alice@example.com": 3}. The data to erase is then also the name of a column, which would outlast the erased rows. A name belongs
+// to no offset, so the erasures' ends are ignored.
 func (s *Search) isWantedName() func(field string) bool {
 	var digests map[Digest]ends
 	for _, e := range s.erasures {

@@ -27,11 +27,12 @@ func (e *emptied) add(
 	return err
 }
 
-// NameEmptiedColumns makes the search read all columns of the matching rows, which EmptiedColumns requires.
+// NameEmptiedColumns makes the search record the columns in which the matching rows have values, which EmptiedColumns requires. The search
+// then reads all columns of the matching rows.
 func (s *Search) NameEmptiedColumns() { s.emptied = &emptied{} }
 
 // EmptiedColumns returns the ids of the columns in which the matching rows had values, and of the columns whose name equals a wanted key or
-// value.
+// value. The next rewrite drops such a column if the column is then empty, because a column's name may be personal data.
 func (s *Search) EmptiedColumns() []int {
 	if s.emptied == nil {
 		return nil

@@ -40,6 +40,8 @@ func DigestOf(table store.TableID, text []byte) Digest {
 // covers all rows.
 type ends []int64
 
+// covers reports whether the record at an offset was appended before the erasure was requested. A partition that was added later is not
+// covered.
 func (e ends) covers(partition, offset int64) bool {
 	return e == nil || (partition < int64(len(e)) && offset < e[partition])
 }
@@ -240,6 +242,7 @@ func (s *Search) searchValues(t *datum.Type, v *datum.Value, seen *rowResult) {
 			_, seen.hasBytes = schemaframe.OfKey(item.Bytes, nil)
 		}
 		if digests := s.wanted[f.ColumnID]; digests != nil {
+			// The raw bytes in _kafka.key do not count as a searched value, because they may be an undecoded key.
 			seen.hasValue = seen.hasValue || f.ColumnID != s.keyID
 			s.match(f, item, digests, seen)
 		}

@@ -36,6 +36,7 @@ func (s *Search) SearchHistory(ctx context.Context, h *History, until time.Time)
 	snapshots := h.Table.Snapshots
 	for i := 1; i < len(snapshots); i++ {
 		parent := &snapshots[i-1]
+		// Skip the snapshots that an earlier call has searched, and start at the first file of any snapshot after h.At.
 		switch own := snapshots[i].SequenceNumber; {
 		case own < h.At.Snapshot:
 			continue

@@ -78,6 +78,7 @@ func (s *Search) searchCurrent(ctx context.Context, job *maintain.Job, at *icebe
 			return err
 		}
 		for i, c := range some {
+			// If the pass is full, stop before at.After moves past this file, so that the next pass searches the file again.
 			if matches[i].rows.Len() > 0 && !found.Add(&job.Rules, c.manifest, &c.File, matches[i].rows) {
 				return nil
 			}

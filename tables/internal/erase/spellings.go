@@ -27,7 +27,8 @@ type spellings struct {
 	paths map[string]bool // the columns, and the members of _kafka.other_fields that have a match
 }
 
-// NewSpellingSearch returns a search for the values of an erasure in the other spellings of the erasure's columns.
+// NewSpellingSearch returns a search for the values of an erasure in the other spellings of the erasure's columns. For an erasure by email,
+// for example, the search examines the field Email. The search only shows the user which values the erasure would leave behind.
 func NewSpellingSearch(table store.TableID, schema *columns.Schema, e *ops.TableErasure) *Search {
 	s := NewSearch(table, schema, []ops.TableErasure{*e})
 	s.spellings = &spellings{keys: map[string][]string{}, paths: map[string]bool{}}

@@ -81,6 +81,7 @@ func (f *Folder) Prepare(ctx context.Context, base *Table, c *Change) (*Table, e
 	for _, m := range next.Live() {
 		next.ManifestPaths = append(next.ManifestPaths, f.PathOf(&m))
 	}
+	// The snapshot's summary needs the total size of the delete files.
 	deleteBytes, err := f.deleteBytes(ctx, c)
 	if err != nil {
 		return nil, err

@@ -27,6 +27,7 @@ func (f *Folder) RemovedBy(ctx context.Context, parent, s *Snapshot) (removed []
 	if err := errors.Join(beforeErr, addedErr, afterErr); err != nil {
 		return nil, &Damage{f.ListPath(s), err}
 	}
+	// The summaries show how many files s has removed, whether or not the manifests list those files.
 	expected := before + added - after
 	if expected == 0 {
 		return nil, nil

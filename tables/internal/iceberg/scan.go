@@ -45,8 +45,8 @@ func (f *Folder) Scan(
 	return err
 }
 
-// scan is Scan without the report of a missing or corrupt file. Scan reads the selected columns of a data file, and calls visit for each
-// selected row.
+// scan reads the selected columns of a data file, and calls visit for each selected row. Unlike Scan, scan does not report a missing or
+// corrupt file to the leader.
 func (f *Folder) scan(
 	ctx context.Context, file *DataFile, selected *columns.Column, rows datafile.Selection, visit func(*Row) error,
 ) error {

@@ -38,7 +38,8 @@ type Emptied struct {
 	IsIncomplete bool `json:"incomplete,omitempty"`
 }
 
-// MayHaveEmptied reports whether a row erased since the last rewrite may have had a value in a primitive column.
+// MayHaveEmptied reports whether a row erased since the last rewrite may have had a value in a primitive column. A rewrite may drop such a
+// column if the column is now empty, because the column's name may be personal data.
 func (t *Tasks) MayHaveEmptied(id int) bool {
 	e := cmp.Or(t.Emptied, &Emptied{})
 	// If some erasure did not record its columns, any column may be affected.

@@ -54,7 +54,8 @@ func inheritedBy(path string) (inherited []Origin) {
 // Versions lists the paths of metadata files, newest first. A listed file may never have been committed, but each describes a whole table.
 type Versions []string
 
-// VersionsUpTo lists the metadata file at path and the metadata files of all possible ancestors.
+// VersionsUpTo lists the metadata file at path and the metadata files of all possible ancestors. These versions are the candidates for a
+// rewind. Versions that an earlier cluster wrote after the restore point are omitted.
 func (f *Folder) VersionsUpTo(ctx context.Context, path string) (versions Versions, _ error) {
 	current, _ := OriginOf(path)
 	// ends holds the last ancestor from each cluster: from the clusters before each restore, and from the cluster that wrote path.
@@ -76,7 +77,8 @@ func (o Origin) leadsTo(later Origin) bool {
 	return o == later || (o.ClusterID == later.ClusterID && o.Version < later.Version)
 }
 
-// HasCommitOf reports whether the list includes the metadata file of the commit that wrote the given file.
+// HasCommitOf reports whether the list includes the metadata file of the commit that wrote the given file. If not, a missing file was lost
+// together with its whole commit, which is the condition for a rewind.
 func (v Versions) HasCommitOf(file string) bool {
 	origin, _ := OriginOf(file)
 	return slices.ContainsFunc(v, func(path string) bool { return strings.HasPrefix(path, "metadata/"+origin.String()) })

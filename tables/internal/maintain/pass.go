@@ -131,7 +131,8 @@ func (p *pass) remove(f *file) {
 }
 
 // finishedDays returns, in order, the days other than today that have open files and expect no more files. If hasManyOpenFiles is set, a
-// day counts as finished even with files newer than QuietFor.
+// day counts as finished even with files newer than QuietFor. The open files of such days can then be settled, which shrinks the open
+// manifests that every pass must read.
 func (p *pass) finishedDays(hasManyOpenFiles bool) (finished []iceberg.Day) {
 	isOpen := func(f *file) bool { return !f.settled }
 	isRecent := func(f *file) bool { return !f.settled && !p.isQuiet(f) }
@@ -218,7 +219,8 @@ func (p *pass) replace(m *merge) {
 	p.changed = true
 }
 
-// settle marks a day's large files as settled, and also the day's small file if the day is finished and has only one small file.
+// settle marks a day's large files as settled, and also the day's small file if the day is finished and has only one small file. Several
+// small files of a finished day stay open, so that a later pass merges them.
 func (p *pass) settle(files []*file, finished bool) {
 	small := 0
 	for _, f := range files {

@@ -13,7 +13,7 @@ import (
 type Replacer func(ctx context.Context, entries []iceberg.Entry, areLast bool) ([]iceberg.Entry, error)
 
 // Redo runs a pass that replaces some of the files with a sequence number below Rules.RedoBelow. The result has More set if such files
-// remain.
+// remain. A rewrite calls Redo repeatedly. Each replacement gets a new sequence number, so no other record of the progress is needed.
 func Redo(ctx context.Context, job *Job, replace Replacer) (Result, error) {
 	p, old, err := beginRedo(ctx, job)
 	if err != nil {

@@ -27,7 +27,7 @@ func (p *pass) compact(ctx context.Context) (Result, error) {
 		return Result{}, err
 	}
 	if inputs := p.pickKeyed(p.byDay[0]); len(inputs) > 0 {
-		p.more = true
+		p.more = true // the next pass checks whether another merge is due
 		if err := p.mergeEach(ctx, []*merge{{inputs: inputs}}); err != nil {
 			return Result{}, err
 		}
@@ -62,6 +62,7 @@ func (p *pass) pickWasteful(files []*file) []*file {
 		return nil
 	}
 	picked := []*file{first}
+	// Add the smallest files first, as long as their live rows fit into one file and the merge as a whole stays wasteful.
 	bySize := func(a, b *file) int { return cmp.Compare(usageOf(a).live, usageOf(b).live) }
 	for _, f := range slices.SortedFunc(slices.Values(files), bySize) {
 		with := merged.plus(usageOf(f))

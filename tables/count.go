@@ -38,8 +38,8 @@ func Digests(table store.TableID, values []string) (digests []byte) {
 	return digests
 }
 
-// storedSpelling returns the canonical form in which an erasure compares a JSON object or a timestamp. Any other value is returned
-// unchanged.
+// storedSpelling returns the canonical form in which an erasure compares a JSON object or a timestamp, such as 2026-01-01T00:00:00Z for
+// 2026-01-01T01:00:00+01:00. Any other value is returned unchanged. The function is unrelated to the spellings of field names.
 func storedSpelling(value string) string {
 	if strings.HasPrefix(value, "{") {
 		return string(rowkey.JSONWithNames([]byte(value)))
@@ -93,7 +93,7 @@ func (s Store) CountRows(ctx context.Context, t *ops.TableInfo, r *ops.EraseTabl
 	}, err
 }
 
-// CountOtherSpellings counts the rows that hold a value to erase under another spelling of the request's columns, such as userId for
+// CountOtherSpellings counts the rows that hold a value to erase under another spelling of the request's columns, such as User_ID for
 // user_id. Spellings differ only in case or word separators. The count warns the user about rows that the erasure would miss.
 //
 // A call stops after a few seconds. after is empty at first, and then the previous result's Next, until Next is empty. r.Digests holds the

@@ -29,6 +29,7 @@ func hasAllBefore(t *ops.DescribeTableResponse, e *ops.TableErasure) bool {
 
 // erasureEnds returns, by partition, the first offset that an upsert table's oldest pending erasure does not cover. It returns nil if no
 // erasure is pending, or if the table is not an upsert table. t.Erasures counts the requested erasures, and t.Erased the finished erasures.
+// A round needs the offsets because a later record could inherit a value that must be erased (see convert.Run).
 func (f *follower) erasureEnds(ctx context.Context, t *ops.DescribeTableResponse) ([]int64, error) {
 	if t.Erased == t.Erasures || !isKeyed(&t.TableInfo) {
 		return nil, nil

@@ -118,11 +118,14 @@ func (f *follower) nextRequest(t *ops.DescribeTableResponse) func(context.Contex
 	return nil
 }
 
-// passBytes returns the memory to reserve for a pass.
+// passBytes returns the memory to reserve for a pass. A pass builds one file in memory, and needs workBytes in addition. Both parts are
+// capped at the table's size, so a small table reserves little.
 func (f *follower) passBytes(t *ops.DescribeTableResponse) int64 {
 	return min(t.Totals.Bytes, f.fileBytes) + min(t.Totals.Bytes, workBytes)
 }
 
+// maintenance returns the maintain.Job for a pass over the loaded table. origin identifies the commit attempt in the names of the new
+// files.
 func (f *follower) maintenance(t *ops.DescribeTableResponse, origin iceberg.Origin) *maintain.Job {
 	return &maintain.Job{Rules: *f.rules(t), Folder: f.folder, Table: f.table, Totals: t.Totals, Cores: f.cores, Origin: origin}
 }

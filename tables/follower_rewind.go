@@ -131,6 +131,7 @@ func beforeAll(versions iceberg.Versions, damaged []*iceberg.Damage) iceberg.Ver
 	return versions
 }
 
+// checkVersion returns the missing or corrupt files of the table version whose metadata file is at path.
 func (f *follower) checkVersion(ctx context.Context, t *ops.DescribeTableResponse, path string) ([]*iceberg.Damage, error) {
 	return check(ctx, f.folder, &ops.TableInfo{Location: f.folder.URL, Metadata: path, Damage: t.Damage})
 }

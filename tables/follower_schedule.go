@@ -115,7 +115,8 @@ func (f *follower) nextOfRound(v *view) task {
 	return converting
 }
 
-// isUrgent reports whether a round is due regardless of the age of the pending records.
+// isUrgent reports whether a round is due regardless of the age of the pending records. A round is urgent if the table has no commit yet,
+// if the backlog is large enough to fill files, if an erasure waits for records in the backlog, or after a rewind.
 func (f *follower) isUrgent(v *view) bool {
 	isNew := v.Version == 0
 	fillsFiles := v.backlog.Bytes >= 4*f.fileBytes
@@ -128,6 +129,7 @@ func (f *follower) isUrgent(v *view) bool {
 func (f *follower) dueIn(v *view) time.Duration {
 	// Start early enough for the round itself to finish within the maximum lag.
 	reserve := min(max(2*f.schedule.roundTime, v.maxLag/10), v.maxLag/2)
+	// The backlog's age comes from the leader's timestamps. pendingSince makes the round due even if this broker's clock is behind.
 	age := max(v.backlog.Age(f.now()), Backlog{Since: f.schedule.pendingSince}.Age(f.now()))
 	return v.maxLag - reserve - age
 }

@@ -18,6 +18,7 @@ type turn struct {
 func (f *follower) hasTurn(v *view, rank int) bool {
 	t := &f.turn
 	now := f.now()
+	// A new commit or an empty backlog counts as progress, and restarts the wait for a takeover.
 	if v.Version != t.version || !v.isWaiting() {
 		*t = turn{version: v.Version, progressAt: now, tookOver: t.tookOver && v.Writer == f.Broker}
 	}

@@ -55,6 +55,8 @@ func (s *share) records() *convert.Share {
 	return s.read
 }
 
+// beganOr returns the time at which the shared read began, or otherwise if there is no share. A round with a share counts as having begun
+// with the read.
 func (s *share) beganOr(otherwise time.Time) time.Time {
 	if s == nil {
 		return otherwise
@@ -107,6 +109,7 @@ func (s *sharedReads) leave(r *reading) {
 	r.share.release()
 }
 
+// offer announces whether a table can take part in the next shared read, and with which backlog. r is the table's entry.
 func (s *sharedReads) offer(r *reading, o offer) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -115,6 +118,7 @@ func (s *sharedReads) offer(r *reading, o offer) {
 	}
 }
 
+// isReading reports whether a table is part of a shared read, and has not yet taken its share.
 func (s *sharedReads) isReading(r *reading) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -187,6 +191,7 @@ func (s *sharedReads) gather() (groups [][]member) {
 		members = append(members, member{r, r.offer})
 	}
 	until := s.now().Add(s.horizon)
+	// s.readings has an entry for each table of this broker.
 	for r := range s.readings {
 		isFree := !r.isTaken && r.offer != offer{}
 		if isFree && !r.offer.dueAt.After(until) {
@@ -201,6 +206,7 @@ func (s *sharedReads) gather() (groups [][]member) {
 	})
 	var available int64
 	for _, m := range members {
+		// reserved is always positive, so the first member starts the first group.
 		if reserved(m.offered.bytes) > available {
 			groups = append(groups, nil)
 			available = s.maxBytes

@@ -94,7 +94,8 @@ func (s *sweep) delete(ctx context.Context, paths []string) error {
 	return nil
 }
 
-// need marks a path as referenced, and reports whether the path was not marked before.
+// need marks a path as referenced, and reports whether the path was not marked before. eachFile descends only into new paths, so a manifest
+// that several snapshots share is read once.
 func (s *sweep) need(path string, _ int64) bool {
 	hash := xxh3.HashString(path)
 	isNew := !s.needed[hash]

@@ -41,7 +41,9 @@ func (b *budget) share(now time.Time) float64 {
 
 func (b *budget) activeSenders() int64 { return max(b.senders, b.previousSenders, 1) }
 
-// delay returns how long a sender would be throttled after a request of the given size.
+// delay returns how long a sender would be throttled after a request of the given size. The result is 0 until the budget is exhausted, and
+// then the time in which the sender's equal share pays for the request. For example, with 1 MB/s and four active senders, a request of 10
+// KB is followed by a delay of 40 ms.
 func (b *budget) delay(bytes int, now time.Time) time.Duration {
 	if b.debt(now) <= 0 {
 		return 0

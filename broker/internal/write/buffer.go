@@ -53,6 +53,8 @@ func (w *Writer) discard(buf *buffer) {
 	}
 }
 
+// hasCapacity reports whether b can join a buffer without exceeding maxBytes or the number of batches that one commit may have. A
+// transactional batch counts as several batches (weight).
 func (w *Writer) hasCapacity(buf *buffer, b *Batch, maxBytes int) bool {
 	return buf.bytes+len(b.Records) <= maxBytes && buf.weight+b.weight() <= w.maxBatches
 }
@@ -68,8 +70,8 @@ func (buf *buffer) add(b *Batch) {
 func (buf *buffer) remove(b *Batch) {
 	buf.pending--
 	if buf.isClosed {
-		// The batch may now get its result, which releases its request buffer. The content may still have to be copied or uploaded, so keep
-		// a reference.
+		// The batch may now get its result, after which the caller of Add releases the memory that holds the records (Frame) and the
+		// accounting for that memory (Lease). The content may still have to be copied or uploaded, so hold both until dropRemoved.
 		b.Frame.Hold()
 		b.Lease.Hold()
 		buf.left = append(buf.left, b)

@@ -135,7 +135,8 @@ func (w *Writer) pendingIn(buf *buffer) int {
 	return buf.pending
 }
 
-// fence fences an object key, and reports whether no commit of the key was applied. If so, no such commit ever will be.
+// fence makes the control plane reject any future commit of an object key, and reports whether no commit of the key was applied. If the
+// result is true, the batches can be committed under another key without being stored twice.
 func (w *Writer) fence(ctx context.Context, key string) bool {
 	response, err := w.inline.plane.IsSafeToDeleteFile(ctx, &ops.IsSafeToDeleteFileRequest{ObjectKey: key, Fence: true})
 	return err == nil && response.Safe
@@ -155,8 +156,9 @@ const maxRetryWindow = 5 * time.Minute
 // resend them in the meantime.
 const partialRetryWindow = 3 * time.Second
 
-// appendTime returns the timestamp with which LogAppendTime batches are committed, and which a duplicate gets in its response. NoTimestamp
-// makes the state use the time of the Raft log entry. Below ops.AppendTimeLevel, this broker's clock is the best estimate.
+// appendTime returns the timestamp with which LogAppendTime batches are committed, and which a duplicate gets in its response. Normally the
+// result is NoTimestamp, which makes the control plane use the time of the commit's Raft log entry. While the cluster's feature level is
+// below ops.AppendTimeLevel, this broker's clock is the best estimate.
 func (w *Writer) appendTime() int64 {
 	if w.inline.hasLevel(ops.AppendTimeLevel) {
 		return recordbatch.NoTimestamp

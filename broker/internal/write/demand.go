@@ -28,8 +28,9 @@ func (d *demand) add(bytes int, exhausted bool, now time.Time) {
 	d.lastSpent = now
 }
 
-// announceDemand makes a previously idle broker request its share of the budget immediately. Until the response arrives, the broker uses
-// its configured budget.
+// announceDemand makes a broker that has not used its budget recently request a share of the cluster's budget immediately, instead of in
+// its next regular heartbeat to the leader. The demand is the bytes per second that the broker requests. Until the response arrives, the
+// broker uses its configured budget.
 func (w *Writer) announceDemand() {
 	if d := &w.budget.demand; d.perSecond == 0 && w.inline.hasLevel(ops.InlineBudgetLevel) {
 		// The signal on started triggers a heartbeat, which reports the demand. Any nonzero perSecond prevents a second signal, and Demand

@@ -3,6 +3,8 @@
 //   - A commit is the request with which the control plane assigns offsets to batches.
 //   - A batch is pending from its arrival at the Writer until its result is delivered. Serials number the batches in order of arrival.
 //   - An inline batch travels inside its commit, and is stored in the Raft log instead of an object.
+//   - Despite its name, ops.LatencyInline does not force inline writes. It is a topic's default diskless.latency, with which the broker
+//     chooses the path. LatencyLow requests inline writes, and LatencyBucket forbids them.
 //   - A buffer holds the batches of one commit. An open buffer takes more batches; a closed buffer is ready to be uploaded or committed.
 //   - A path is one of four ways to a commit: regular objects, express objects, and the small and bulk inline queues.
 //   - The small queue takes small batches while their rate is low. The bulk queue takes batches that must go inline regardless of that

@@ -19,8 +19,9 @@ const (
 	lightPerObject = 4
 )
 
-// isLight reports whether the batch's sender had few bytes pending, relative to the object store's current throughput. A batch with acks=0
-// is never light, because its producer does not wait for a response.
+// isLight reports whether a batch may use the express lane, because the batch's sender had few bytes pending, relative to the object
+// store's current throughput. Such a sender has not caused the backlog of uploads. A batch with acks=0 is never light, because its producer
+// does not wait for a response.
 func (w *Writer) isLight(b *Batch) bool {
 	if b.Unacknowledged || b.request.senderBytes > lightBytes {
 		return false

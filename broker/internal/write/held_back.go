@@ -63,7 +63,8 @@ func (t *heldBackTable) add(clientID, topic string, bytes int, now time.Time) {
 	}
 }
 
-// label truncates and sanitizes a name, so that a client can neither cause a heartbeat to be rejected nor garble a terminal.
+// label truncates and sanitizes a client ID or topic name, so that a client can neither cause the broker's heartbeat to be rejected nor
+// garble a terminal. The name is truncated twice, because the escapes of unprintable characters can make the name longer.
 func label(name string) string {
 	name = safetext.Printable(name[:min(len(name), ops.MaxHeldBackName)])
 	return strings.ToValidUTF8(name[:min(len(name), ops.MaxHeldBackName)], "")

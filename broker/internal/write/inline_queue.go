@@ -178,7 +178,8 @@ func (w *Writer) inlineFile(q *inlineQueue, buf *buffer, placed []placedBatch) f
 	return f
 }
 
-// mostlyCompressed reports whether producers have compressed over three quarters of the bytes.
+// mostlyCompressed reports whether producers have compressed over three quarters of the bytes. Compressing such a buffer again would gain
+// little.
 func (buf *buffer) mostlyCompressed() bool {
 	compressed := 0
 	for _, b := range buf.batches {

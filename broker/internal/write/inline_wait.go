@@ -54,10 +54,12 @@ func (r *refill) isPending() bool {
 	return len(r.senders) > 0
 }
 
-// isUrgent reports whether the producer may be blocked on this batch, in which case the commit must not linger (wait for more batches).
+// isUrgent reports whether the producer may be blocked on this inline batch, in which case the commit must not linger (wait for more
+// batches). A batch may wait only if it is inline just because its producer is held back, and the producer can send further requests
+// meanwhile. Batches of transactions and of low-latency topics are always urgent.
 func (b *Batch) isUrgent() bool {
 	s := b.request.sender
-	// LatencyInline means that the topic leaves the choice of path to the broker. mostRequests is the sender's peak of requests in flight.
+	// mostRequests is the sender's peak of requests in flight. noLingerUntil is set when the sender stopped sending during a linger.
 	hasNoHurry := b.request.heldBack && b.Latency == ops.LatencyInline && b.TransactionalID == ""
 	canSendMore := s.mostRequests == usualInFlight && !s.hasFullWindow() // any other limit is unknown
 	mayWait := hasNoHurry && canSendMore

@@ -41,7 +41,9 @@ func (w *Writer) laneOf(p path) *lane {
 	return &w.objects
 }
 
-// objectFor returns the object that takes b: the lane's open object, or a new object if b does not fit.
+// objectFor returns the object that takes b: the lane's open object, or a new object if b does not fit. A regular object may grow to the
+// hard limit (objectBytes), because endRequest closes a full regular object between requests. An express object is closed here, as soon as
+// the batch would exceed the size that suits the object store's throughput.
 func (w *Writer) objectFor(l *lane, b *Batch) *buffer {
 	maxBytes := objectBytes
 	if l.path == pathExpress {
@@ -98,6 +100,7 @@ func (w *Writer) closeObject(l *lane) {
 	l.lastDone = done
 	// Enter the upload window under w.mu, so that uploads are admitted in the order in which their objects closed.
 	place := w.uploader.window.enter(o.bytes, l.path == pathExpress)
+	// No producer resends a batch with acks=0, so the upload window attempts such an object even if the upload is likely to be too late.
 	place.notResent = slices.ContainsFunc(o.batches, func(b *Batch) bool { return b.Unacknowledged })
 	go func() {
 		outcome := w.storeObject(o, place, previousDone)
@@ -145,6 +148,7 @@ func (w *Writer) uploadInTurn(o *buffer, placed []placedBatch, place *upload, pr
 		return false
 	}
 	w.awaitOtherPaths(o)
+	// Pass the content to the read cache, so that this broker need not download the object for its consumers.
 	w.config.Uploaded(o.key, body)
 	return true
 }

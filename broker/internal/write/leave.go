@@ -42,6 +42,8 @@ func (w *Writer) Resume() {
 // isLeaving reports whether the broker is draining or out of service. The caller holds w.mu, as for the functions below.
 func (w *Writer) isLeaving() bool { return w.isDraining || w.isSuspended }
 
+// mayStore reports whether the writer may still store a batch. A stopped writer stores nothing, and a suspended writer stores only batches
+// with acks=0, which no producer would resend.
 func (w *Writer) mayStore(b *Batch) bool {
 	return w.ctx.Err() == nil && (b.Unacknowledged || !w.isSuspended)
 }
@@ -63,7 +65,8 @@ func (w *Writer) failUnstorable() {
 	}
 }
 
-// isAtRisk reports whether a batch has acks=0 and should go inline because the broker is leaving.
+// isAtRisk reports whether a batch has acks=0 and should go inline because the broker is leaving. A configured budget of 0 disables this
+// use of inline writes.
 func (w *Writer) isAtRisk(b *Batch) bool {
 	return b.Unacknowledged && w.isLeaving() && w.budget.configured > 0
 }
@@ -78,6 +81,7 @@ func (w *Writer) moveIfAtRisk(r *route) {
 	placed := r.batches[:r.placed]
 	isSafe := func(b *Batch) bool { return !w.isAtRisk(b) }
 	bulk := &w.inline.bulk
+	// The route moves as a whole, so all its batches must be at risk. The bulk queue must be neither full nor paused after a rejection.
 	if slices.ContainsFunc(placed, isSafe) || len(bulk.buffers) >= bulk.maxBuffers || !bulk.accepts(placed[0], time.Now()) {
 		return
 	}

@@ -29,8 +29,9 @@ func maxBatches(l ops.Limits) int {
 	return max(1, min(objectBatches, l.Batches, (l.EntryBytes-commitBytes)/entryBatchBytes, (l.RequestBytes-commitBytes)/requestBatchBytes))
 }
 
-// entryCapacity returns how many bytes of a commit are available for records and batch metadata. The request size limit also applies,
-// because the JSON encoding is larger than the log entry.
+// entryCapacity returns how many bytes of a commit's Raft log entry are available for records and batch metadata. The commit must also fit
+// into a request to the control plane, whose JSON encoding is larger than the log entry. The request size limit is therefore scaled down by
+// the ratio of a batch's sizes in the two encodings.
 func entryCapacity(l ops.Limits) int {
 	l = cmp.Or(l, ops.DefaultLimits())
 	return min(l.EntryBytes, l.RequestBytes*entryBatchBytes/requestBatchBytes) - commitBytes

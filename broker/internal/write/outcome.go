@@ -49,7 +49,8 @@ func (w *Writer) failUpload(o *buffer) {
 	}
 }
 
-// failCommit fails the batches of a commit that may have been applied. REQUEST_TIMED_OUT tells producers that the outcome is unknown.
+// failCommit fails the batches of a commit that may have been applied. REQUEST_TIMED_OUT tells producers that the outcome is unknown. The
+// successors fail only after all batches of the commit, because the error for a successor means that the batch is not stored.
 func (w *Writer) failCommit(buf *buffer) {
 	failed := buf.remaining()
 	for _, b := range failed {
@@ -100,7 +101,8 @@ func (w *Writer) respond(o outcome) {
 // trial.
 func (w *Writer) endRounds(placed []placedBatch, now time.Time) {
 	for _, b := range placed {
-		// The batches of the current round have serials above afterSerial.
+		// The batches of the current round have serials above afterSerial. endRound raises afterSerial, so a sender with several batches in
+		// the object ends only one round.
 		if s := b.request.sender; b.serial > s.rounds.afterSerial {
 			s.endRound(now)
 			w.considerTrial(s, now)
@@ -108,15 +110,20 @@ func (w *Writer) endRounds(placed []placedBatch, now time.Time) {
 	}
 }
 
-// noteResponse updates the sender's round and the held-back statistics after the inline commit of a batch. Batches in objects are ignored.
+// noteResponse records that a batch was committed inline: in the state of the batch's sender, and in the statistics of held-back producers.
+// Batches in objects are ignored, because endRounds handles their senders.
 func (w *Writer) noteResponse(b *Batch, now time.Time) {
 	s := b.request.sender
 	if w.inline.queueOf(b.buffer.path) == nil {
 		return
 	}
+	// A round must measure only the wait for the object store, so the time until this inline response is excluded from the sender's round.
 	s.restartRound(now)
+	// lastInline shows that the sender writes inline. Pace does not pause such a sender, and failEarly checks whether the inline response
+	// waits behind an earlier batch.
 	s.lastInline = max(s.lastInline, b.serial)
-	// Count only topics that leave the choice of path to the broker (LatencyInline).
+	// The statistics show operators which producers cause inline traffic by being held back. Only topics with the default latency
+	// (LatencyInline) count, because the other settings fix the path for every producer.
 	if b.request.heldBack && b.Latency == ops.LatencyInline {
 		w.heldBack.add(b.ClientID, b.Topic, len(b.Records), now)
 	}

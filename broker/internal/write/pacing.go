@@ -20,6 +20,8 @@ type pacing struct {
 	lag       time.Duration // from the end of the last pause to the next request, including a network round trip
 }
 
+// noteRequest measures how long after the end of its pause the sender's next request arrived (lag). Pace shortens the next pause by that
+// time. Requests that arrive during the pause are ignored.
 func (p *pacing) noteRequest(now time.Time) {
 	if p.isPaused && !now.Before(p.resumesAt) {
 		p.lag = now.Sub(p.resumesAt)

@@ -37,7 +37,8 @@ func (r *rate) isHighWith(bytes int) bool {
 	return r.high || (r.sum+int64(bytes))/rateSeconds > r.limit
 }
 
-// remove subtracts part from r, and resets part. part must have counted a subset of r's bytes, from the same start.
+// remove subtracts part from r, and resets part. confirmTrial uses remove to take one sender's bytes out of the broker's rate of small
+// batches. part must have counted a subset of r's bytes, from the same start.
 func (r *rate) remove(part *rate, now time.Time) {
 	// Adding 0 bytes advances both windows to now, so that their per-second slots line up. The final add recomputes r.high.
 	part.began = r.began

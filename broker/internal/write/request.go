@@ -31,6 +31,7 @@ func (w *Writer) Add(s *Sender, batches []*Batch) (delay time.Duration) {
 	now := time.Now()
 	// The sender's rate of small batches shares the start of the broker's rate, so that rate.remove can subtract one from the other.
 	s.small.began = w.inline.rate.began
+	// If the request has batches whose path the broker may choose (canChoose), decide whether the producer is held back.
 	summary, bytes := w.summarizeRequest(batches)
 	r := &request{
 		sender: s, arrived: now, firstSerial: w.lastSerial + 1, senderBytes: s.pendingBytes + bytes,
@@ -43,6 +44,7 @@ func (w *Writer) Add(s *Sender, batches []*Batch) (delay time.Duration) {
 	// Small batches of a sender that sends very little (quiet), or has done so for a while (steady), may go inline at a high overall rate.
 	r.quiet = w.inline.isQuiet(s, bytes, now)
 	r.steady = r.quiet && s.isSteady(now)
+	// While the object store is slow, idempotent batches get a later deadline: see overloadGrace.
 	overloaded := w.uploader.window.isSlow()
 	w.beginRequest(bytes)
 	for _, b := range batches {

@@ -68,6 +68,8 @@ func (s *Sender) restartRound(now time.Time) {
 	}
 }
 
+// beginRound discards the measurements of the current round, and keeps the finished rounds and the latest request sizes. The new round
+// consists of the batches with serials above afterSerial.
 func (r *rounds) beginRound(now time.Time, afterSerial uint64) {
 	*r = rounds{ended: r.ended, sizes: r.sizes, began: now, afterSerial: afterSerial}
 }
@@ -102,6 +104,8 @@ func (s *Sender) classifyRound(now time.Time) verdict {
 	// Before its first request, the producer was busy with other work. If the other work took most of the round, a faster response gains
 	// little.
 	beganLate := r.firstRequest.Sub(r.began) > now.Sub(r.firstRequest)
+	// The round's responses have just been delivered. If no request is left, the producer sent nothing during the upload, as when the
+	// application waits in flush().
 	wasIdleDuringUpload := s.pendingRequests == 0
 	switch {
 	// isCaughtUp means that the round's last requests were small, so the producer had run out of data.

@@ -113,8 +113,8 @@ func (w *Writer) reroute(r *route) {
 	}
 }
 
-// splitRoute moves the batches of a shared route to one route per connection. Each new route lasts until empty. No batch of the shared
-// route may be placed.
+// splitRoute moves the batches of a route that producers with acks=0 share to one route per connection. A batch that is too large to go
+// inline then delays only its own connection's batches. Each new route lasts until empty. No batch of the shared route may be placed.
 func (w *Writer) splitRoute(shared *route) {
 	for _, b := range shared.batches {
 		w.appendToRoute(ownRouteKey(b), b)
@@ -124,8 +124,10 @@ func (w *Writer) splitRoute(shared *route) {
 }
 
 // AwaitProducer blocks until the batches that an idempotent producer currently has pending in a partition have their results. The error is
-// non-nil if ctx ends first.
+// non-nil if ctx ends first. The broker calls AwaitProducer before it looks up whether a retried batch is already stored, because the
+// earlier attempt may still be pending here. Batches that arrive during the call are not awaited.
 func (w *Writer) AwaitProducer(ctx context.Context, log ops.LogRef, producerID int64) error {
+	// A sync.Cond cannot wait for a context, so wake the loop below when ctx ends.
 	stop := context.AfterFunc(ctx, func() {
 		w.mu.Lock()
 		defer w.mu.Unlock()

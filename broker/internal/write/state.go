@@ -116,6 +116,7 @@ func (w *Writer) fail(b *Batch, e *kerr.Error) {
 
 // failSuccessors fails the pending batches that an idempotent producer sent after a batch that failed with e, because they would leave a
 // gap in the sequence. No successor may be in a commit that was sent, because the error tells the producer that the batch is not stored.
+// The successors normally get NOT_ENOUGH_REPLICAS, which makes the producer resend them.
 func (w *Writer) failSuccessors(failed *Batch, e *kerr.Error) {
 	if e != kerr.NotLeaderForPartition { // that error redirects the producer to another broker, so it applies to the successors too
 		e = kerr.NotEnoughReplicas

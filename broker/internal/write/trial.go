@@ -65,12 +65,13 @@ func (w *Writer) classifySender(s *Sender, r requestSummary, now time.Time) (hel
 	switch {
 	case suitsObjects && r.transactional: // without a pause, the next small batch would go inline again
 		t.returnToBucket(now, minTrialPause)
+	// The producer already writes inline, and must keep showing that inline writes are faster.
 	case t.heldBack && !r.transactional:
 		// bucketRate estimates the throughput through the object store, which would accept everything in flight in each round. Raise the
 		// estimate accordingly, or a steady producer would pass the trial by sending its startup backlog.
 		t.bucketRate = max(t.bucketRate, float64(inFlight)/w.longestRound().Seconds())
 		w.checkSpeedup(s, r.bytes, now)
-	// The producer skips the trial: with a bucketRate of 0 and an immediate confirmation, it goes inline now.
+	// The transactional producer skips the trial: with a bucketRate of 0 and an immediate confirmation, the producer goes inline now.
 	case waitsForEnd && t.mayBegin(now):
 		s.startTrial(0, now)
 		w.confirmTrial(s, now)
@@ -112,6 +113,7 @@ func (w *Writer) considerTrial(s *Sender, now time.Time) {
 // longestRound returns an upper bound for a round on a healthy object store, even a store that is three times as slow as S3.
 func (w *Writer) longestRound() time.Duration { return w.config.CommitInterval + 7*putLatency/2 }
 
+// doubled returns twice d, limited to the range from minTrialPause to maxTrialPause.
 func doubled(d time.Duration) time.Duration { return min(max(2*d, minTrialPause), maxTrialPause) }
 
 func (t *trial) mayBegin(now time.Time) bool { return !t.heldBack && !now.Before(t.notBefore) }
@@ -170,6 +172,8 @@ func (w *Writer) confirmTrial(s *Sender, now time.Time) {
 	w.inline.rate.remove(&s.small, now)
 }
 
+// fail sends a producer back to the object store because inline writes are not faster. The pause before the next trial doubles with each
+// failure, so that a producer that gains nothing rarely writes inline.
 func (t *trial) fail(now time.Time) {
 	t.passes = 0
 	t.pause = doubled(t.pause)

@@ -58,7 +58,9 @@ func (p *uploader) put(ctx context.Context, place *upload, key string, body *buf
 	}
 }
 
-// Upload stores an object that the caller commits, and returns the key. If cache is set, the object is also passed to Config.Uploaded.
+// Upload stores an object that the caller builds and commits, and returns the key. A migration uses Upload for the records that it copies
+// from the source cluster. The object shares the upload window with the writer's own objects. If cache is set, the object is also passed to
+// Config.Uploaded, which adds the object to the read cache.
 func (w *Writer) Upload(ctx context.Context, content []byte, cache bool) (string, error) {
 	w.mu.Lock()
 	key := w.nextKey()

@@ -179,6 +179,7 @@ func (w *window) awaitAdmission(ctx context.Context, u *upload, preempt context.
 	// An upload that would finish after its producers have timed out takes bandwidth from uploads that producers are still waiting for.
 	// Small uploads are attempted anyway, as are uploads with acks=0 records (notResent).
 	expected := w.expectedTime(u)
+	// Assume that the upload takes at least as long as the latest slow upload (slowness), up to windowTime.
 	needed := max(expected, min(w.slowness(), windowTime))
 	mayBeDropped := u.waited && u.size > lightBytes && !u.notResent
 	if deadline, ok := ctx.Deadline(); ok && mayBeDropped && time.Until(deadline) < needed {
@@ -188,8 +189,9 @@ func (w *window) awaitAdmission(ctx context.Context, u *upload, preempt context.
 	return attempt{time.Now(), w.delivered, expected}, u.waited || w.slowness() > 0, nil
 }
 
-// expectedTime estimates how long a slow object store needs for this upload alone, from the throughput of the latest slow upload. The
-// result is 0 if no upload was slow within slowRateFor. The caller holds w.mu.
+// expectedTime estimates how long a slow object store needs for this upload alone. The assumed throughput is the higher of two values: the
+// throughput during the latest slow upload, and the window's limit per windowTime. The result is 0 if no upload was slow within
+// slowRateFor. The caller holds w.mu.
 func (w *window) expectedTime(u *upload) time.Duration {
 	if time.Since(w.slowAt) > slowRateFor {
 		return 0

@@ -78,6 +78,7 @@ func New(plane Plane, objects objectstore.Store, config Config) *Writer {
 	return w
 }
 
+// warn logs a warning, with a rate limit for each distinct message.
 func (w *Writer) warn(line string, args ...any) {
 	w.failures.Say(line, func() { w.logger.Warn(line, args...) })
 }
@@ -93,6 +94,7 @@ func (w *Writer) Close(ctx context.Context) {
 	defer stop()
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	// A batch that waits for its predecessors can still open a new object, so close the open objects again after each wake-up.
 	for len(w.routes) > 0 {
 		for _, l := range []*lane{&w.objects, &w.express} {
 			if l.open != nil {

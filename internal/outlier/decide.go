@@ -51,6 +51,7 @@ func Decide(own Process, others []Process) Verdict {
 	}
 	// own is needed if no other broker in service has all of own's listeners.
 	v.Needed = !slices.ContainsFunc(others, func(p Process) bool { return p.Serves && p.HasListeners })
+	// If own's real transfers are stuck, own must confirm the fault with a large round.
 	if own.IsStuck() {
 		// If all processes are overloaded, a large probe would take bandwidth from the records. So another process must pass a large
 		// round first.
@@ -62,6 +63,7 @@ func Decide(own Process, others []Process) Verdict {
 		return v
 	}
 
+	// Count all brokers, starting with own, and the witnesses among them. A node that is a witness can also take over the leadership.
 	brokers := 1
 	witnesses := 0
 	hasSubstitute := false
@@ -81,7 +83,7 @@ func Decide(own Process, others []Process) Verdict {
 		}
 	}
 	// A substitute is a witness in service with all of own's listeners. Witnesses stay in service. So if at least half of the brokers are
-	// witnesses, at most half can be out of service, however many leave concurrently.
+	// witnesses, at most half can be out of service, however many leave concurrently. The limit does not apply to a stale process.
 	isWithinLimit := own.Stale || 2*witnesses >= brokers
 	v.HasSuccessor = hasSubstitute && isWithinLimit
 	v.OverLimit = hasSubstitute && !isWithinLimit
@@ -99,8 +101,9 @@ func (p Process) shouldProbeLarge(suspects []Process) bool {
 	return !hasTrouble || slices.ContainsFunc(suspects, Process.DoubtsSmall)
 }
 
-// countsAsBroker reports whether p counts toward the total number of brokers: p is in service, or was taken out of service for being unable
-// to use the object store.
+// countsAsBroker reports whether p counts toward the total number of brokers, of which half must be witnesses before a broker may leave
+// service. p counts if it is in service, or was taken out of service for being unable to use the object store. A stale process never
+// counts.
 func (p Process) countsAsBroker() bool { return !p.Stale && p.isBroker() }
 
 func (p Process) isBroker() bool { return p.Serves || p.Out }

@@ -54,7 +54,9 @@ func (t Tally) Result() string {
 	ended := t.Quick + t.Slow + t.Failed + t.ThrottledPuts + t.ThrottledGets
 	refused := t.Failed + max(t.ThrottledPuts, t.ThrottledGets)
 	switch {
-	case t.Quick >= t.Attempts-t.Attempts/Attempts: // even a healthy store occasionally loses a request
+	// Even a healthy store occasionally loses a request. The constant Attempts is 16, so a small round needs 15 quick attempts, and a large
+	// round needs its only attempt to be quick.
+	case t.Quick >= t.Attempts-t.Attempts/Attempts:
 		return Passed
 	case 2*t.Failed >= t.Attempts, 4*refused >= 3*t.Attempts:
 		return Failed
@@ -134,7 +136,8 @@ func (e Evidence) FailsLarge() bool { return e.IsStuck() && e.endsWith(large, Fa
 // Fails reports whether the process cannot use the object store. The same may be true of all processes.
 func (e Evidence) Fails() bool { return e.FailsSmall() || e.FailsLarge() }
 
-// HasRecovered reports whether the process now passes small rounds. With needsLarge, the newest large round must also not have failed.
+// HasRecovered reports whether a process that left service now passes small rounds. With needsLarge, the newest large round must also not
+// have failed. needsLarge is for a process that left because only large rounds failed, since small rounds do not show that fault.
 func (e Evidence) HasRecovered(needsLarge bool) bool {
 	if needsLarge && e.endsWith(large, Failed) {
 		return false
@@ -148,9 +151,10 @@ func (e Evidence) passes(large bool, rounds int, within time.Duration) bool {
 	return len(passed) >= rounds && passed[rounds-1].age() <= within
 }
 
-// PassesSmall reports whether RoundsNeeded consecutive small rounds have passed within the period. The result is false for a process that
-// is in doubt now, or has failed a small round within MinProbation. When an outage of all processes ends, some process notices first. If
-// the first process counted as a witness, the others would leave service just as the store recovers.
+// PassesSmall reports whether the small rounds qualify the process as a witness: RoundsNeeded consecutive small rounds have passed within
+// the period. The result is false for a process that is in doubt now (Doubts), or has failed a small round within MinProbation. The reason
+// is that some process is the first to notice the end of an outage of all processes. If that process counted as a witness, the others would
+// leave service just as the store recovers.
 func (e Evidence) PassesSmall(within time.Duration) bool {
 	isRecentFailure := func(r Round) bool { return !r.Large && r.Result == Failed && r.age() < MinProbation }
 	return e.passes(small, RoundsNeeded, within) && !slices.ContainsFunc(e.Rounds, isRecentFailure) && !e.Doubts()
@@ -174,14 +178,16 @@ func (e Evidence) isWitnessFor(unhealthy Evidence) bool {
 }
 
 // passedLargeBefore reports whether e passed a large round that began while the unhealthy process was stuck, and before the unhealthy
-// process's latest failed large round began.
+// process's latest failed large round began. That order shows that the object store was already working for e when the unhealthy process
+// failed, so the failure is not part of an outage of all processes.
 func (e Evidence) passedLargeBefore(unhealthy Evidence) bool {
 	failed := unhealthy.streak(large, Failed)
 	isBetween := func(r Round) bool { return r.age() <= unhealthy.Stuck && r.age() >= failed[0].age() }
 	return len(failed) > 0 && slices.ContainsFunc(e.streak(large, Passed), isBetween)
 }
 
-// Later returns a copy of the evidence in which every round is older by the given duration.
+// Later returns a copy of the evidence in which every round is older by the given duration. A report holds the rounds' ages at the time of
+// the report, so the leader adds the time that has passed since.
 func (e Evidence) Later(by time.Duration) Evidence {
 	e.Rounds = slices.Clone(e.Rounds)
 	for i := range e.Rounds {

@@ -82,7 +82,9 @@ func (s Standing) nextState(now time.Time, c Condition, v *Verdict) State {
 		switch {
 		case mayLeave && isOverdue, mayLeave && !c.HasJobs:
 			return Out
-		case !c.Sick, v != nil && isOverdue: // a new leader briefly knows no successor
+		// The broker has recovered, or the leader still reports no successor. A verdict without a successor counts only once the broker is
+		// overdue, because a new leader briefly knows no successor.
+		case !c.Sick, v != nil && isOverdue:
 			return Suspect
 		}
 		return Leaving
@@ -100,7 +102,8 @@ func (s Standing) nextState(now time.Time, c Condition, v *Verdict) State {
 	}
 }
 
-// nextProbation returns the probation for a broker that leaves service now. The probation doubles if the broker returned only recently.
+// nextProbation returns the probation for a broker that leaves service now. The probation doubles if the broker returned only recently, so
+// that a broker with a recurring fault moves its clients less and less often.
 func (s Standing) nextProbation(now time.Time) time.Duration {
 	if s.returnedAt.IsZero() || now.Sub(s.returnedAt) >= relapseWithin {
 		return MinProbation

@@ -15,6 +15,7 @@ func (r *ranking) order() {
 	}
 }
 
+// first returns the index that is stored in the element with the lowest rank.
 func (r *ranking) first() int { return int(uint32((*r)[0])) }
 
 // demote increments the rank of the first element.

@@ -55,7 +55,8 @@ func assignStandbys(a *Application, before []int32, l *loads) {
 	}
 }
 
-// allows reports whether member m may host a standby of a task. replaced is the standby member that m would replace, or Nobody.
+// allows reports whether member m may host a standby of a task. replaced is the standby member that m would replace, or Nobody. No other
+// copy of the task may be in m's failure domain, which is m's zone or process.
 func (s *standbyAssignment) allows(task int, m, replaced int32) bool {
 	isNeighbour := func(other int32) bool { return other != replaced && s.domains[other] == s.domains[m] }
 	return !isNeighbour(s.Active[task]) && !slices.ContainsFunc(s.Standbys[task], isNeighbour)

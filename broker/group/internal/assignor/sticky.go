@@ -72,7 +72,8 @@ func newActiveAssignment(a *Application) *activeAssignment {
 	}
 	s.loads = newLoads(s.threads, members, a.Active)
 	s.shareState()
-	// Members with too many stateful tasks are the last to get a larger share, which could keep them from losing any stateful task.
+	// Members with too many stateful tasks are the last to get a larger share, which could keep them from losing any stateful task. Among
+	// members with the same excess, the member with more stateful tasks comes first.
 	byClaim := func(m, other int) int {
 		return cmp.Or(cmp.Compare(s.excessState(m), s.excessState(other)), cmp.Compare(s.stateful[other], s.stateful[m]))
 	}
@@ -85,8 +86,11 @@ func newActiveAssignment(a *Application) *activeAssignment {
 	return s
 }
 
-// shareState computes each member's fair share of the stateful tasks. The remainder of the division stays with members that exceed their
-// share, starting with the members that have the fewest tasks to lose.
+// shareState sets statefulShares, each member's fair share of the stateful tasks. For example, 7 stateful tasks and 3 members give shares
+// of 2, with a remainder of 1. The remainder goes to members that already exceed the share, so that fewer stateful tasks move.
+//
+// The members with the fewest active tasks come first. Such members have the fewest tasks to lose, and so tend to keep their extra stateful
+// task anyway. A member that must lose tasks can then lose a stateful task.
 func (s *activeAssignment) shareState() {
 	all := 0
 	for task, m := range s.Active {
@@ -106,6 +110,7 @@ func (s *activeAssignment) shareState() {
 	}
 }
 
+// excessState returns how many stateful tasks a member has above its fair share of the stateful tasks.
 func (s *activeAssignment) excessState(m int) int { return max(0, s.stateful[m]-s.statefulShares[m]) }
 
 // membersBy returns the indexes of all members, stably sorted by compare.
@@ -126,7 +131,9 @@ func (s *activeAssignment) surplus(m int32) int {
 	return s.loads.of[m] - s.share
 }
 
-// statefulSurplus returns how many of a member's surplus tasks should be stateful. Stateful tasks cost the most to hold and to move.
+// statefulSurplus returns how many of a member's surplus tasks should be stateful. Stateful tasks cost the most to hold and to move. A
+// member therefore loses only the stateful tasks above its fair share, unless the member has too few stateless tasks to cover the rest of
+// its surplus.
 func (s *activeAssignment) statefulSurplus(m int32) int {
 	surplus := s.surplus(m)
 	stateless := s.loads.of[m] - s.stateful[m]
@@ -167,6 +174,8 @@ func (s *activeAssignment) move(task int, to int32) {
 // moveToState moves unassigned tasks and surplus stateful tasks to members that have the task's state. The order of preference is another
 // thread of the owner's process, then standby members, whose state is current, and then members with cached state.
 func (s *activeAssignment) moveToState() {
+	// owners lists the current owner of each stateful task as a holder of the state. An owner with a surplus has no capacity, so nearest
+	// picks another thread of the owner's process.
 	owners := make([][]int32, len(s.Active))
 	for task, m := range s.Active {
 		if m != Nobody && s.Stateful[task] {
@@ -185,8 +194,9 @@ func (s *activeAssignment) moveToState() {
 	}
 }
 
-// nearest returns the least loaded of the given members that has capacity. If there is none, the other threads of their processes are
-// considered, and the last resort is Nobody. A member has capacity if another task fits within its share.
+// nearest returns the member that should take a task, given the members that have the task's state. The result is the least loaded of these
+// members that has capacity. If there is none, the other threads of their processes are considered, which share the state on disk. The last
+// resort is Nobody. A member has capacity if another task fits within its share.
 func (s *activeAssignment) nearest(members []int32) int32 {
 	best := int32(Nobody)
 	consider := func(candidates []int32) {

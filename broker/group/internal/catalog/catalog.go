@@ -138,6 +138,7 @@ func (c *Catalog) Changed() <-chan struct{} { return c.changes }
 func (c *Catalog) Changes() (names []string, unknown bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	// apply records a topic's old and new names, and one of the names is empty for a new or deleted topic.
 	delete(c.changed, "")
 	names = slices.Collect(maps.Keys(c.changed))
 	unknown = c.unknown
@@ -158,7 +159,8 @@ func (c *Catalog) Named(ctx context.Context, names []string) (found []Entry, err
 	return found, err
 }
 
-// All returns every topic, in any order. The caller must not change the list.
+// All returns every topic, in any order. The list is built under the catalog's lock, and is shared by all callers until a topic changes, so
+// the caller must not change the list.
 func (c *Catalog) All(ctx context.Context) (all []Entry, err error) {
 	err = c.read(ctx, func(t *table) {
 		if t.all == nil {
@@ -169,7 +171,8 @@ func (c *Catalog) All(ctx context.Context) (all []Entry, err error) {
 	return all, err
 }
 
-// Current performs a linearizable read of one topic, by name, or by id if name is empty.
+// Current reads one topic from the control plane, by name, or by id if name is empty. The read is linearizable and bypasses the cache,
+// which may lag. The entry is empty if the topic does not exist, or if no topic could have the name or id.
 func (c *Catalog) Current(ctx context.Context, name string, id store.TopicID) (Entry, error) {
 	if (name != "" && ops.CheckTopicName(name) != nil) || (name == "" && id.IsZero()) {
 		return Entry{}, nil

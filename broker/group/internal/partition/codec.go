@@ -29,8 +29,9 @@ func (s Set) Size() (bytes int) {
 	return bytes
 }
 
-// Within returns the longest prefix of the set whose encoding fits in bytes, even if the prefix is split into two sets that both contain
-// every topic. A member's row stores its assigned and its revoked partitions as two such sets.
+// Within truncates a member's target to the partitions that fit into the member's stored row. The result is the longest prefix of the set
+// whose encoding fits in bytes. Each topic's header counts twice, because a row stores the assigned and the revoked partitions as two sets,
+// and both sets may contain every topic.
 func (s Set) Within(bytes int) Set {
 	n := 0
 	for t, partitions := range s.Topics() {

@@ -73,7 +73,8 @@ func IDs(s partition.Set, role Role) []kmsg.TaskIDs {
 	return ids
 }
 
-// Promotions splits tasks in two: promoted holds the standby tasks that are active tasks in the set to, and others holds the rest.
+// Promotions finds the standby tasks that become active tasks. promoted holds the standby tasks in the set tasks that are active tasks in
+// the set to, and others holds the rest of tasks. For example, if tasks has standby 0_1 and to has active 0_1, standby 0_1 is promoted.
 func Promotions(tasks, to partition.Set) (promoted, others partition.Set) {
 	for _, p := range tasks {
 		if _, isActive := to.Find(In(Active, p)); isActive && RoleOf(p) == Standby {

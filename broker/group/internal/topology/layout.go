@@ -45,7 +45,9 @@ func failed(status Status, format string, args ...any) *Layout {
 	return &Layout{Problem: &Problem{StatusCode: status, StatusDetail: fmt.Sprintf(format, args...)}}
 }
 
-// Resolve computes the topology's layout. existing maps each existing topic to its partition count.
+// Resolve computes the topology's layout. existing maps each existing topic to its partition count. Resolve derives the partition counts of
+// the repartition topics, and aligns the counts of joined topics. Each subtopology then gets one task for each partition of its largest
+// input, and its changelog topics get a partition for each task. The first problem that is found ends the computation.
 func (t *Topology) Resolve(existing map[string]int32) *Layout {
 	counts := t.repartitionCounts(func(name string) int32 { return existing[name] })
 	// An existing repartition topic keeps its partition count if another input has the same count.

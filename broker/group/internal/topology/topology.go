@@ -54,6 +54,7 @@ func New(r *kmsg.StreamsGroupHeartbeatRequestTopology, maxBytes int) (*Topology,
 	for i := range r.Subtopologies {
 		t.Subtopologies = append(t.Subtopologies, canonical(&r.Subtopologies[i]))
 	}
+	// Shorter ids come first, so that numeric ids are in numeric order: "2" before "10".
 	slices.SortFunc(t.Subtopologies, func(a, b Subtopology) int {
 		return cmp.Or(cmp.Compare(len(a.SubtopologyID), len(b.SubtopologyID)), cmp.Compare(a.SubtopologyID, b.SubtopologyID))
 	})
@@ -139,7 +140,9 @@ func CheckNames(topics []string) error {
 	return nil
 }
 
-// canonical copies a subtopology without its unknown tags, and sorts the lists that copartition groups do not index into.
+// canonical copies a subtopology into a normal form, so that Equal can compare topologies by their encodings. The copy has no unknown
+// tagged fields, and its lists are sorted. The source topics and the repartition source topics keep their order, because copartition groups
+// refer to these topics by index.
 func canonical(s *Subtopology) Subtopology {
 	c := Subtopology{
 		SubtopologyID:           s.SubtopologyID,

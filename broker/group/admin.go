@@ -100,7 +100,8 @@ func (c *Coordinator) markMissing(ctx context.Context, ids []string, all []admin
 	}
 }
 
-// withOffsets reports which of the groups have committed offsets.
+// withOffsets reports which of the groups have committed offsets. The offsets decide whether a group exists if the group's row shows no
+// other use, because a rejected request can leave a row behind.
 func (c *Coordinator) withOffsets(ctx context.Context, ids []string) (map[string]bool, error) {
 	have := map[string]bool{}
 	const size = 100 // small, because the response includes the offsets

@@ -206,7 +206,8 @@ func (g *group) commit(w *commit) {
 	*last = now
 }
 
-// lastCommit returns a pointer to the time of a member's last commit. All non-members of a group share one timestamp.
+// lastCommit returns a pointer to the time of a member's last commit. All non-members of a group share one timestamp. commit uses the time
+// to recognize a client that commits frequently, and so probably waits for each response.
 func (g *group) lastCommit(member string) *time.Time {
 	if m := g.members[member]; m != nil {
 		return &m.committed
@@ -231,7 +232,8 @@ func checkOffset(o *ops.CommittedOffset, negative bool) int16 {
 	return 0
 }
 
-// newPart adds an empty part to a commit, with the next sequence number. A large commit is split into parts that each fit in a request.
+// newPart adds an empty part to a commit. A large commit is split into parts that each fit in a request. Each part gets the next sequence
+// number, with which the control plane keeps a delayed part from overwriting the offsets of a later part.
 func (g *group) newPart(w *commit) *commitPart {
 	t := g.term
 	t.commits.sequence++

@@ -236,6 +236,7 @@ func (c *consumerGroup) renewSession(m *consumerMember) {
 	c.startSession(m)
 }
 
+// sessionOf returns a member's session timeout. A classic member requests its own timeout, and all other members get the group's timeout.
 func (c *consumerGroup) sessionOf(m *consumerMember) time.Duration {
 	if m.Classic != nil {
 		return m.Classic.Session
@@ -243,7 +244,8 @@ func (c *consumerGroup) sessionOf(m *consumerMember) time.Duration {
 	return c.group.timing.SessionTimeout
 }
 
-// startSession sets a member's deadline to the session timeout minus the silence that is stored for the member.
+// startSession sets a member's deadline to the session timeout minus the silence that is stored for the member. A member that was silent
+// under earlier coordinators therefore gets only the rest of its session.
 func (c *consumerGroup) startSession(m *consumerMember) {
 	m.deadline = c.group.term.now().Add(c.sessionOf(m) - m.Silent)
 	c.group.scheduleCheck(m.deadline)

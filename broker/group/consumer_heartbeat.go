@@ -171,6 +171,7 @@ func (c *consumerGroup) find(b *heartbeatRequest) (*consumerMember, *consumerRes
 	static := c.static[text(b.InstanceID)]
 	m := c.members[b.MemberID]
 	switch joins := b.MemberEpoch == joinEpoch; {
+	// No other member holds the sender's instance id, so the sender is a new member or a member that rejoins.
 	case joins && (static == nil || static == m):
 		return m, nil
 	case joins && m == nil && (static.Away || static.Classic != nil): // a classic static member sends no LeaveGroup when it stops
@@ -192,8 +193,9 @@ func (c *consumerGroup) find(b *heartbeatRequest) (*consumerMember, *consumerRes
 	return m, nil
 }
 
-// accepts reports whether a heartbeat has a valid member epoch. The previous epoch is valid if the heartbeat lists only partitions that the
-// member still holds, which means that the last response was lost.
+// accepts reports whether a heartbeat has a valid member epoch. A member that has lost the last response still sends its previous epoch.
+// The previous epoch is therefore valid too, provided that the heartbeat has a list of owned partitions, and lists only partitions that the
+// member still holds.
 func (m *consumerMember) accepts(b *heartbeatRequest) bool {
 	// Usually only the current epoch is valid. No epoch is valid for a static member that has left. b.Topics is nil if the heartbeat does
 	// not list the owned partitions (b.listed).
@@ -249,6 +251,7 @@ func (c *consumerGroup) handleHeartbeat(m *consumerMember, b *heartbeatRequest, 
 	if changed {
 		m = c.update(m, wanted, b.pattern)
 		if b.MemberEpoch == joinEpoch {
+			// A restarted member keeps its earlier assignment, except for the topics that it no longer subscribes to.
 			c.dropUnsubscribed(m, &present.profile)
 		}
 	}

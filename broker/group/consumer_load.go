@@ -44,8 +44,8 @@ func (t *term) readMembers(g *group) (members []loadedMember, err error) {
 }
 
 // resume restores the stored members with their epochs and partitions, and removes the members whose rows are corrupt. No member gets a
-// response before a write has succeeded, because this broker may have coordinated the group before, and a write from the earlier term could
-// still arrive.
+// response before a write has succeeded. This broker may have coordinated the group before, and a delayed write from the earlier term could
+// still change the rows that were just loaded. After a new write, the control plane rejects the delayed write.
 func (c *consumerGroup) resume(members []loadedMember) {
 	g := c.group
 	// fence is an empty change. Responses to all members wait until fence is stored.
@@ -58,7 +58,9 @@ func (c *consumerGroup) resume(members []loadedMember) {
 		if !m.corrupt {
 			added := c.add(m.memberRow, m.pattern)
 			added.unstored = fence
-			added.assignmentSent = c.share // as in Kafka: a member that has lost a response sends its subscription again
+			// The first response repeats the assignment, except in a share group. As in Kafka, a member of a share group that has lost a
+			// response sends its subscription again, and gets the assignment then.
+			added.assignmentSent = c.share
 		}
 	}
 	for _, m := range members {

@@ -100,7 +100,8 @@ func checkHeartbeat(r *kmsg.ConsumerGroupHeartbeatRequest) (problem string) {
 	return ""
 }
 
-// full reports whether the request has all fields, as after a lost response.
+// full reports whether the request has all fields. A client normally omits the fields that have not changed, and sends all fields when it
+// joins or after a lost response.
 func (b *heartbeatRequest) full() bool {
 	if b.streams != nil { // Kafka Streams repeats only the tasks, and sends the other fields in a join
 		return b.Topics != nil

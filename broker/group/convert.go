@@ -18,7 +18,8 @@ import (
 // beforehand, or removed afterwards, so a crash leaves the group entirely of one type.
 
 // toConsumerType converts a classic group when a member joins with the consumer protocol. If the conversion is not possible, the group is
-// unchanged, and the result holds the error response or the topics that must be looked up first.
+// unchanged, and the result holds the error response or the topics that must be looked up first. After a successful conversion, the result
+// is empty and g.consumer is set.
 func (g *group) toConsumerType(b *heartbeatRequest) heartbeatResult {
 	if rejection := g.checkConversion(b); rejection != nil {
 		return heartbeatResult{response: rejection}
@@ -31,6 +32,7 @@ func (g *group) toConsumerType(b *heartbeatRequest) heartbeatResult {
 	if len(v.unknown) > 0 {
 		return heartbeatResult{needs: slices.Collect(maps.Keys(v.unknown))}
 	}
+	// v.rows replaces the classic members. Their parked requests fail with REBALANCE_IN_PROGRESS, so that these members rejoin.
 	for _, m := range g.sorted() {
 		g.respondToJoin(m, joinError(m.id, kerr.RebalanceInProgress.Code))
 		g.respondToSync(m, syncError(kerr.RebalanceInProgress.Code))
@@ -70,6 +72,7 @@ func (g *group) checkConversion(b *heartbeatRequest) *consumerResponse {
 	case g.writes.running || slices.ContainsFunc(g.sorted(), func(m *member) bool { return m.outlined }):
 		return heartbeatError(kerr.CoordinatorLoadInProgress.Code, "")
 	}
+	// Check the group's limits before the conversion. A static member that replaces a classic member does not raise the member count.
 	members := len(g.members)
 	if _, replaces := g.static[text(b.InstanceID)]; replaces {
 		members--

@@ -258,8 +258,8 @@ type intent bool
 
 const usesGroup, createsGroup intent = false, true
 
-// withGroup calls do with a group, under the lock, once the group is loaded. If this broker cannot serve the group, do gets a nil group and
-// an error code instead.
+// withGroup calls the callback do with a group, under the lock, once the group is loaded. The intent specifies whether a missing group is
+// created. If this broker cannot serve the group, the callback gets a nil group and an error code instead.
 func (c *Coordinator) withGroup(id string, to intent, do func(g *group, code int16)) {
 	t := c.current()
 	switch {
@@ -272,9 +272,9 @@ func (c *Coordinator) withGroup(id string, to intent, do func(g *group, code int
 	}
 }
 
-// withGroup calls do with a group, under the lock. If the group is not loaded yet, withGroup starts the load and parks the call. to
-// specifies whether a missing group is created. do gets a nil group and an error code if the term has ended, too many requests are parked,
-// or the group is dropped before being loaded.
+// withGroup calls the callback do with a group, under the lock. If the group is not loaded yet, withGroup starts the load and parks the
+// callback. The intent specifies whether a missing group is created. The callback gets a nil group and an error code if the term has ended,
+// too many requests are parked, or the group is dropped before being loaded.
 func (t *term) withGroup(id string, to intent, do func(g *group, code int16)) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -319,8 +319,8 @@ func (c *Coordinator) CoordinatesEach(ctx context.Context, ids []string) []int16
 	return codes
 }
 
-// callGroup calls do with a group, and waits for the single response that do sends, immediately or later. to specifies whether a missing
-// group is created. errorResponse builds the response if the group cannot be served, or if ctx ends first.
+// callGroup calls the callback do with a group, and waits for the single response that the callback sends, immediately or later. The intent
+// specifies whether a missing group is created. errorResponse builds the response if the group cannot be served, or if ctx ends first.
 func callGroup[R any](
 	ctx context.Context, c *Coordinator, id string, to intent, errorResponse func(code int16) R, do func(g *group, reply chan R),
 ) R {

@@ -107,6 +107,7 @@ func (c *Coordinator) DeleteOffsets(ctx context.Context, id string, offsets []Of
 			respond(adminResult{code: kerr.GroupIDNotFound.Code})
 			return
 		}
+		// The members use another protocol type, such as Kafka Connect's, so the topics that they read are unknown.
 		if g.phase != empty && g.protocolType != consumerProtocol && !g.isStreams() {
 			respond(adminResult{code: kerr.NonEmptyGroup.Code})
 			return

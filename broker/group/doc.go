@@ -13,7 +13,8 @@
 //   - A claim is a control plane write that makes a broker the coordinator of a group. group.epoch is the epoch of the claim, and fences
 //     the coordinator's writes. consumerGroup.epoch is Kafka's group epoch.
 //   - A group is placed on the broker that Config.Placement selects, which claims the group if the group has no live coordinator.
-//   - A term is the period from Serve to Leave. "The lock" is the term's mutex, which guards all groups.
+//   - A term is the period from Serve to Leave. "The lock" is the term's mutex, which guards all groups. A broker that shuts down
+//     resigns before Leave: Resign stores the members' silence, and completes the accepted offset commits.
 //   - A parked request waits for its group to be loaded, or for a rebalance. member.join and member.sync are non-nil while the member's
 //     JoinGroup or SyncGroup is parked.
 //   - A pending member id was issued with MEMBER_ID_REQUIRED, and has not been used to join yet.

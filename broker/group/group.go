@@ -126,8 +126,9 @@ func newGroup(t *term, id string) *group {
 	}
 }
 
-// exists returns false for a group that requests have only mentioned. Such a group may still have offsets that were committed before this
-// coordinator loaded the group.
+// exists reports whether the group certainly exists in Kafka's sense: the group has been stored, joined or committed to. Any request puts a
+// group into memory, so the result is false for a group that requests have only mentioned. Such a group may still have offsets that were
+// committed before this coordinator loaded the group.
 func (g *group) exists() bool {
 	return g.persisted || g.created || g.phase != empty || g.consumer != nil
 }
@@ -144,7 +145,8 @@ func (g *group) configure(config map[string]string) {
 	}
 }
 
-// generationOf returns the generation that a member must send in its requests.
+// generationOf returns the generation that a member must send in its requests. Just after a consumer group has become a classic group, a
+// member still sends its last member epoch (m.epoch) instead of the group's generation.
 func (g *group) generationOf(m *member) int32 { return cmp.Or(m.epoch, g.generation) }
 
 // charge adds bytes, which may be negative, to the memory usage of the group and of its term.

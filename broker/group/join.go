@@ -133,6 +133,7 @@ func (g *group) joinClassic(j *joinRequest) {
 		g.log().Warn("kafka: a member must retry joining: consumer groups on this broker have reached their memory limit",
 			"client", j.client.ID, "limit", maxTermBytes)
 		j.reject(kerr.CoordinatorLoadInProgress.Code)
+	// A known member that no longer fits is removed, as is a pending id. The response therefore has no member id.
 	case !g.fits(j):
 		j.reply <- joinError("", kerr.GroupMaxSizeReached.Code)
 		delete(g.pending, j.MemberID)
@@ -315,6 +316,7 @@ func (g *group) replace(old *member, id string) *member {
 // the end of the rebalance like all other members. code is the outcome of the write, and previousLeader is the leader's id before the
 // restart.
 func (g *group) respondToStatic(m *member, j *joinRequest, previousLeader string, code int16) {
+	// If m.join differs, this JoinGroup already has its response, for example because the member has sent another JoinGroup.
 	if g.dropped || g.phase != stable || m.join != j.reply {
 		return
 	}
@@ -323,6 +325,7 @@ func (g *group) respondToStatic(m *member, j *joinRequest, previousLeader string
 		return
 	}
 	a := g.joinResponse(m)
+	// The generation already has its assignment, so a restarted leader must not compute a new assignment.
 	if j.Version >= 9 {
 		a.SkipAssignment = g.leader == m.id
 	} else { // before SkipAssignment, a leader would compute an assignment, so the member is not named as the leader

@@ -127,7 +127,9 @@ func (c *consumerGroup) grant(m *consumerMember, missing partition.Set) bool {
 	return true
 }
 
-// mustRejoin reports whether a classic member has partitions to revoke, or free partitions to take.
+// mustRejoin reports whether a classic member has partitions to revoke, or free partitions to take. Such a member must rejoin, because its
+// assignment changes only in a JoinGroup. mustRejoin also marks a member that holds exactly its target as converged, so that later
+// heartbeats skip the comparison.
 func (c *consumerGroup) mustRejoin(m *consumerMember) bool {
 	if len(m.Revoking) > 0 || !m.hasTarget || m.converged {
 		return len(m.Revoking) > 0
@@ -160,7 +162,8 @@ func (c *consumerGroup) checkCommit(r *Commit) int16 {
 
 // mayCommit reports whether a member may commit an offset for a partition under the given epoch. An older epoch is accepted if the member
 // has held the partition since that epoch, because commits race with heartbeats. The current epoch is accepted for any partition, unless
-// another member got the partition at a later epoch.
+// another member got the partition at a later epoch. For example, a member at epoch 7 that got a partition at epoch 5 may commit the
+// partition under the epochs 5 to 7.
 func (c *consumerGroup) mayCommit(m *consumerMember, epoch int32, log ops.LogRef) bool {
 	owner := c.owners[log]
 	if epoch == m.Epoch && (owner == m || owner == nil) {
@@ -169,6 +172,8 @@ func (c *consumerGroup) mayCommit(m *consumerMember, epoch int32, log ops.LogRef
 	if epoch > m.Epoch || (epoch < m.Epoch && owner != m) {
 		return false
 	}
+	// Two cases remain: an older epoch for the member's own partition, and the current epoch for another member's partition. In both cases,
+	// the owner must have got the partition (Since) no later than the commit's epoch.
 	held, ok := owner.Assigned.Find(log)
 	if !ok {
 		held, _ = owner.Revoking.Find(log)

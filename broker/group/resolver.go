@@ -115,7 +115,8 @@ func (r *resolver) updated(found []catalog.Entry, wanted func(name string) bool)
 	return found
 }
 
-// lookUp reads the named topics from the control plane into known. A topic that does not exist gets an empty entry.
+// lookUp reads the named topics from the control plane into known. A topic that does not exist gets an empty entry. The conversion of a
+// classic group needs these entries, because classic members identify topics by name, and member rows identify topics by id.
 func (c *Coordinator) lookUp(ctx context.Context, names []string, known map[string]catalog.Entry) (err error) {
 	for _, name := range names {
 		if name == "" {

@@ -10,12 +10,14 @@ func (g *group) predatesRestore(m *member) bool {
 	return m.unheard && g.storedLeaderEpoch < g.term.clusterEpoch()
 }
 
+// predatesRestore is like group.predatesRestore for a consumer-type group, where each member's row has its own leader epoch.
 func (c *consumerGroup) predatesRestore(m *consumerMember) bool {
 	return m.unheard && m.LeaderEpoch < c.group.term.clusterEpoch()
 }
 
 // leaderEpoch returns the cluster's leader epoch to store with a classic group. A restore raises the epoch, but the group keeps the old
-// value until this coordinator has heard from every member that was stored before the restore.
+// value until this coordinator has heard from every member that was stored before the restore. The next coordinator can then still
+// recognize that such a member may be outdated.
 func (g *group) leaderEpoch() int32 {
 	for _, m := range g.members {
 		if g.predatesRestore(m) {

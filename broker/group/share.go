@@ -40,6 +40,7 @@ func (g *group) useShareType(epoch int32) *consumerGroup {
 func (c *Coordinator) createShareGroup(ctx context.Context, id string) int16 {
 	const unused = 1 << 14 // a marker that is not a Kafka error code
 	asCode := func(code int16) int16 { return code }
+	// try checks the group under the lock. A share group succeeds, any other existing group fails, and ifUnused decides for the rest.
 	try := func(ifUnused func(g *group, reply chan int16)) int16 {
 		return callGroup(ctx, c, id, createsGroup, asCode, func(g *group, reply chan int16) {
 			switch {

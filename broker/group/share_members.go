@@ -18,7 +18,8 @@ type ShareMember struct {
 	Topics []string
 }
 
-// ShareMembers returns the members of a share group, using stale reads. Any broker for which ServesShareType is true may call ShareMembers.
+// ShareMembers returns the stored members of a share group, using stale reads. The broker that holds a share partition need not be the
+// group's coordinator, and learns of the members this way. Any broker for which ServesShareType is true may call ShareMembers.
 func (c *Coordinator) ShareMembers(ctx context.Context, id string) ([]ShareMember, error) {
 	var members []ShareMember
 	for request := (&ops.ListGroupMembersRequest{GroupID: id}); ; {

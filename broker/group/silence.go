@@ -31,7 +31,8 @@ const (
 // silenceOnLoad returns a member's stored silence plus the time since the write, during which the group may have had no coordinator.
 //
 // A live member may have had no coordinator to send heartbeats to, and the clocks of two brokers may differ. The added time is therefore
-// limited to a part of the session, and the member keeps enough time to find this coordinator.
+// limited to a part of the session, and the member keeps enough time to find this coordinator. For example, with a session of 45 s, a
+// silence of 20 s that was stored a minute ago becomes 30 s. A member that was stored without silence gets a full session.
 func silenceOnLoad(stored time.Duration, storedAtMs int64, session time.Duration, now time.Time) time.Duration {
 	if stored == 0 || storedAtMs == 0 {
 		return stored
@@ -77,7 +78,8 @@ func (c *consumerGroup) silence(m *consumerMember, now time.Time) time.Duration 
 }
 
 // hasSilentMember reports whether a member has probably died: the member has missed heartbeats, and used a quarter of the session. A
-// classic group is checked only while stable.
+// classic group is checked only while stable. A group with such a member is not handed over to another broker, which would restart the
+// member's session timeout.
 func (g *group) hasSilentMember(now time.Time) bool {
 	if c := g.consumer; c != nil {
 		for _, m := range c.members {
@@ -115,12 +117,14 @@ func (g *group) hasOutdatedSilence(now time.Time) bool {
 	return g.silenceStored && g.phase == stable
 }
 
+// hasMissedHeartbeat reports whether a member's heartbeat is at least a second late, or this coordinator has not heard from the member yet.
 func (c *consumerGroup) hasMissedHeartbeat(m *consumerMember, now time.Time) bool {
 	return m.unheard || c.silence(m, now) >= c.group.timing.HeartbeatInterval+time.Second
 }
 
-// storeSilences stores the groups that have a silent member, when the coordinator shuts down (Resign), so that the next coordinator
-// continues the session timeouts. The call returns when the groups are stored, when ctx ends, or after resignSilenceTimeout.
+// storeSilences stores the groups whose stored silence is outdated, usually because a member has missed heartbeats. The next coordinator
+// then continues the session timeouts instead of restarting them. Resign calls storeSilences when the broker is about to shut down. The
+// call returns when the groups are stored, when ctx ends, or after resignSilenceTimeout.
 func (t *term) storeSilences(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, resignSilenceTimeout)
 	defer cancel()

@@ -35,9 +35,11 @@ const retryTimeout = 10 * time.Second
 // with 0 or a Kafka error code. The group may have been dropped by then.
 func (g *group) store(then func(code int16)) {
 	if g.consumer != nil {
+		// The members' changes are already queued. An empty change writes the group's own row, and is stored after those changes.
 		g.record(&change{}, then)
 		return
 	}
+	// A callback in writes.then also marks the state as waiting for a write, so a callback is always needed.
 	if then == nil {
 		then = func(int16) {}
 	}

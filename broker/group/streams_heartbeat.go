@@ -90,13 +90,14 @@ func (s *streamsGroup) check(m *consumerMember, b *heartbeatRequest) *consumerRe
 }
 
 // updateState applies the group-wide parts of an accepted request: the topology and a shutdown request. The call comes before a new member
-// is added.
+// is added, so an empty group means that the sender is the application's first member.
 func (s *streamsGroup) updateState(r *streamsRequest) {
 	before := s.streamsState
 	if s.topology == nil {
 		s.setTopology(r.topology)
 	}
 	// shutdownBy is the member that requested the shutdown. A join after all members have left is a restart, which ends the request.
+	// hasStopped also accepts static members that have left, although they are still in s.members.
 	if s.shutdownBy != "" && r.MemberEpoch == joinEpoch && s.hasStopped() {
 		s.shutdownBy = ""
 	}
@@ -173,15 +174,20 @@ func (s *streamsGroup) finishHeartbeat(m *consumerMember, before *memberRow, r *
 	return response
 }
 
-// heartbeatInterval extends the short interval of a member that waits for tasks, up to the earliest time at which the member can get tasks.
-// Kafka Streams logs a warning for each response with a status, so earlier heartbeats would only fill the log. The next target comes after
-// the initial rebalance delay (s.delayed), or after the assignment interval (notBefore).
+// heartbeatInterval returns the heartbeat interval for a member of a streams group. requested does not come from the client. It is the
+// interval that a member of a consumer group would get, which is short (fastHeartbeatInterval) while the member waits for an assignment.
+//
+// A member that waits for the next target gets a status in each response, and Kafka Streams logs a warning for each such response.
+// Heartbeats before the next target would only fill the client's log. The short interval is therefore extended until just after the next
+// target is due, but not beyond the group's usual interval. The next target is due after the initial rebalance delay (s.delayed), or after
+// the assignment interval (notBefore).
 func (s *streamsGroup) heartbeatInterval(requested time.Duration) time.Duration {
 	usual := s.group.timing.HeartbeatInterval
 	var nextTarget time.Time
 	switch {
 	case s.layout != nil && s.layout.Has(topology.MissingSourceTopics):
-		return usual // Kafka Streams waits two of these intervals for its source topics, and then fails
+		// Kafka Streams waits two heartbeat intervals for its source topics, and then fails. A short interval would make it fail too soon.
+		return usual
 	case s.delayed:
 		nextTarget = s.delayEnd()
 	case s.targeting.epoch < s.epoch && !s.targeting.running:

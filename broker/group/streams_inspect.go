@@ -45,8 +45,10 @@ func inspectTopology(tx *store.ReadTx, state []byte) (*inspectedTopology, error)
 	return t, nil
 }
 
-// addStreams adds the members of a streams group to the summary. t is nil if the group has no members.
+// addStreams adds the members of a streams group to the summary, with their tasks and the input partitions of their active tasks. The group
+// is NotReady if its topology does not match the existing topics. t is nil if the group has no members.
 func (s *Summary) addStreams(members []ops.GroupMember, t *inspectedTopology) error {
+	// In a streams group, a partition.Set holds tasks instead of partitions; see package task.
 	err := s.addRows(members, func(each *MemberSummary, held partition.Set) {
 		size := func(topic string) int32 { return t.partitions[topic] }
 		each.Partitions = inputsOf(t.Topology, task.IDs(held, task.Active), size)

@@ -32,6 +32,7 @@ func (c *Coordinator) newStreamsHeartbeatRequest(
 		Version: 1, Group: r.Group, MemberID: r.MemberID, MemberEpoch: r.MemberEpoch, InstanceID: r.InstanceID, RackID: r.RackID,
 		RebalanceTimeoutMillis: r.RebalanceTimeoutMillis, SubscribedTopicNames: []string{},
 	}
+	// A non-nil Topics marks a heartbeat that lists what the member owns. The tasks themselves go into b.listed below.
 	if r.ActiveTasks != nil {
 		common.Topics = []kmsg.ConsumerGroupHeartbeatRequestTopic{}
 	}
@@ -73,7 +74,8 @@ func checkStreamsHeartbeat(r *kmsg.StreamsGroupHeartbeatRequest) (problem string
 	return ""
 }
 
-// StreamsTopics returns the topics in a heartbeat's topology, if any. The error is non-nil if a topic name is invalid or reserved.
+// StreamsTopics returns the topics in a heartbeat's topology, if any. The error is non-nil if a topic name is invalid or reserved. The
+// broker checks the client's access to these topics before the heartbeat reaches the coordinator.
 func StreamsTopics(r *kmsg.StreamsGroupHeartbeatRequest) ([]string, error) {
 	if r.Topology == nil {
 		return nil, nil

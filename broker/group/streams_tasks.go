@@ -19,6 +19,8 @@ type hostedTask struct {
 	task    ops.LogRef
 }
 
+// hostedBy returns the key under which a task is counted for a member's process. The key always uses the active role, so that an active
+// task and its standby have the same key.
 func hostedBy(m *consumerMember, p partition.Partition) hostedTask {
 	return hostedTask{m.Streams.Process, task.In(task.Active, p)}
 }
@@ -79,7 +81,8 @@ func (s *streamsGroup) checkListed(m *consumerMember, listed partition.Set) *con
 	return nil
 }
 
-// checkCommit validates a commit as in a consumer group, with each partition mapped to the active task that reads the partition
+// checkCommit returns 0 if a member may commit the offsets, and otherwise the error code. The rules for a consumer group apply (mayCommit).
+// A commit lists partitions, whereas a member owns tasks, so each partition is first mapped to the active task that reads the partition
 // (layout.readers).
 func (s *streamsGroup) checkCommit(m *consumerMember, r *Commit) int16 {
 	// A group that has just been loaded does not know the topic ids yet, and so can only accept the latest epoch, during which no task has

@@ -29,7 +29,8 @@ type Subscription struct {
 }
 
 // ReadSubscription reads a group's subscription from the control plane, without the coordinator. The result is nil if the group may read
-// any topic, because the group has no members, is rebalancing, or has members that cannot be decoded.
+// any topic, because the group has no members, is rebalancing, or has members that cannot be decoded. The pruner uses the subscription to
+// expire a group's old offsets for topics that no member reads.
 func ReadSubscription(ctx context.Context, plane SubscriptionPlane, id string) (*Subscription, error) {
 	described, err := plane.DescribeGroups(ctx, &ops.DescribeGroupsRequest{GroupIDs: []string{id}})
 	if err != nil {

@@ -155,16 +155,21 @@ func (c *consumerGroup) newJob() *targetJob {
 	return j
 }
 
-// install makes a job's result the group's target. If the group epoch is unchanged since the last target, then the topics have changed, and
-// install starts a new epoch. For the first target after a load (j.before.topics is 0), a new epoch starts only if the target differs from
-// the assignments. j.before describes the last target.
+// install makes a job's result the group's target. j.before describes the last target.
+//
+// Members need a new epoch for a new target. A change of the members has already raised the group epoch. If the epoch is unchanged since
+// the last target, then the topics have changed, and install starts the new epoch. The first target after a load (j.before.topics is 0) is
+// an exception: that target is only recomputed because targets are not stored, so a new epoch starts only if the target differs from the
+// assignments.
 func (c *consumerGroup) install(j *targetJob) {
 	if j.epoch == j.before.epoch && (j.before.topics != 0 || j.moves()) {
+		// The group has changed while the job ran, so the result is outdated.
 		if c.epoch != j.epoch {
 			return // the next job is scheduled already
 		}
 		c.epoch++
 		j.epoch = c.epoch
+		// An empty change stores the new group epoch.
 		c.group.record(&change{}, nil)
 	}
 	for i := range j.members {

@@ -126,7 +126,8 @@ func (j *targetJob) assign(g *assignor.Group, topics []catalog.Entry, maxBytes i
 	for _, t := range topics {
 		g.Owners = append(g.Owners, slices.Repeat([]int32{assignor.Nobody}, int(t.Partitions)))
 	}
-	// The current owner of a partition takes precedence over its previous target.
+	// Give the assignor the current distribution, so that few partitions move. The current owner of a partition is recorded last, and so
+	// takes precedence over the member that has the partition in its previous target.
 	target := func(m *jobMember) partition.Set { return m.target }
 	assigned := func(m *jobMember) partition.Set { return m.row.Assigned }
 	for _, of := range []func(*jobMember) partition.Set{target, assigned} {

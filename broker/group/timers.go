@@ -170,7 +170,8 @@ func (g *group) expire(now time.Time) {
 	}
 }
 
-// unloadIdle removes an empty group from memory. If the group's last write failed, unloadIdle retries the write instead.
+// unloadIdle removes an empty group from memory. If the group's last write failed, unloadIdle retries the write instead, because the stored
+// row may still count members, which would keep the group's offsets from expiring.
 func (g *group) unloadIdle(now time.Time) {
 	g.used = now
 	if g.writes.failed {

@@ -117,6 +117,7 @@ func (a *Archiver) Run(ctx context.Context) {
 }
 
 // RunOnce waits until every change committed before the call can be restored from the archive, and returns the newest restorable index.
+// RunOnce runs steps without waiting for Config.Interval, and fails if the cluster does not write an archive.
 func (a *Archiver) RunOnce(ctx context.Context) (index uint64, err error) {
 	committed, err := a.node.Committed(ctx)
 	for done := false; err == nil && !done; {
@@ -139,7 +140,8 @@ func (a *Archiver) RunOnce(ctx context.Context) (index uint64, err error) {
 	return index, err
 }
 
-// Flush uploads the committed entries that are not yet archived, if this node is writing the archive. Flush does not wait for a base.
+// Flush uploads the committed entries that are not yet archived, if this node is writing the archive. Flush does not wait for a base. The
+// server calls Flush during shutdown.
 func (a *Archiver) Flush(ctx context.Context) error {
 	// Committed fails on any node but the leader. Flush then does nothing, and returns no error.
 	if _, err := a.node.Committed(ctx); err != nil || a.node.Lineage().Archive != store.ArchiveOwned {
@@ -186,6 +188,7 @@ func (t *term) step(ctx context.Context, now bool) error {
 	if lineage.Claim > 0 && lineage.Archive != store.ArchiveEnded && (now || time.Since(t.endCheckedAt) >= t.config.Interval) {
 		t.endCheckErr = t.lookForEnd(ctx)
 	}
+	// Read the lineage again, because this step may have found that the cluster has ended.
 	if t.node.Lineage().Archive != store.ArchiveOwned {
 		t.stopWriting()
 	}
@@ -200,6 +203,7 @@ func (t *term) step(ctx context.Context, now bool) error {
 // step does not wait for intervals to elapse.
 func (t *term) write(ctx context.Context, lineage store.Lineage, now bool) (err error) {
 	if t.writer == nil {
+		// Nothing is known to be restorable until the archive has been listed, so start measuring the lag.
 		t.health.fallBehind()
 		if t.writer, err = newWriter(ctx, t, layout.Owner{Number: lineage.Claim, ClusterID: string(t.at)}); err != nil {
 			return err
@@ -213,6 +217,8 @@ func (t *term) write(ctx context.Context, lineage store.Lineage, now bool) (err 
 	return err
 }
 
+// stopWriting cancels the writer's background work, and discards the writer without uploading the pending segment. The next writer starts
+// from a new listing of the archive.
 func (t *term) stopWriting() {
 	if t.writer != nil {
 		t.writer.cancel()
@@ -224,6 +230,7 @@ func (t *term) stopWriting() {
 func (t *term) update(ctx context.Context, u ops.UpdateArchive) error {
 	result, err := t.node.Propose(ctx, &u)
 	if err == nil {
+		// The empty read only waits for the entry's index.
 		_, err = t.node.View(ctx, raftnode.ReadOptions{Level: raftnode.Stale, MinIndex: result.Index}, func(*store.ReadTx) error { return nil })
 	}
 	return err

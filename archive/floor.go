@@ -36,6 +36,7 @@ func (a *Archiver) RaiseFloor(ctx context.Context, windowStart int64) error {
 			if t.writer == nil || !t.writer.scrubber.isVerified() { // an older base may be the only intact base
 				return nil
 			}
+			// The floor must not rise while the archive has a fork marker, because the other history may need the objects.
 			if err := t.writer.copyErr(); err != nil {
 				return err
 			}
@@ -70,10 +71,12 @@ func (a *Archiver) lastMark(ctx context.Context, before int64) (index uint64, er
 	return index, err
 }
 
-// raiseFloor raises the floor to the index wanted or to the newest base from before windowStart, whichever is higher. raiseFloor writes the
-// floor to the bucket, commits the floor, and then deletes the obsolete bases and segments.
+// raiseFloor raises the floor to the index wanted or to the newest base from before windowStart, whichever is higher. The second bound lets
+// old bases and segments expire even if no file is marked for deletion. raiseFloor writes the floor to the bucket, commits the floor, and
+// then deletes the obsolete bases and segments.
 func (w *writer) raiseFloor(ctx context.Context, wanted uint64, windowStart int64) error {
 	old, _ := w.catalog.NewestBase(func(b layout.Base) bool { return b.TimeMs < windowStart })
+	// If the higher bound is in a gap of the archive, the floor moves up to the next restorable index.
 	floor := w.firstRestorable(max(wanted, old.Index))
 	// The floor stays if it is already high enough, or if nothing from the new index on is restorable (floor is 0).
 	if max(wanted, old.Index) <= w.node.Lineage().Floor || floor == 0 {

@@ -174,7 +174,7 @@ func (w *writer) checkAdditions(ctx context.Context, listed *layout.Catalog) err
 }
 
 // noteAddition records how an unexpected segment or base, which ends at the given index, compares with the Raft log. A mismatch is a fork.
-// If no comparison was possible, w.unverified is raised to the index.
+// If no comparison was possible, w.unverified is raised to the index. CheckSoleWriter then fails until the floor has reached the index.
 func (w *writer) noteAddition(index uint64, found comparison) {
 	w.forked = found == otherHistory
 	if found == unknownHistory {
@@ -182,7 +182,8 @@ func (w *writer) noteAddition(index uint64, found comparison) {
 	}
 }
 
-// recordFork returns errForked if a fork has been detected, and writes the fork marker if the archive has none yet.
+// recordFork returns errForked if a fork has been detected, and writes the fork marker if the archive has none yet. The marker stops the
+// other side of the fork, and later leaders, from deleting objects.
 func (w *writer) recordFork(ctx context.Context) error {
 	if !w.forked {
 		return nil
@@ -195,7 +196,8 @@ func (w *writer) recordFork(ctx context.Context) error {
 	return errForked
 }
 
-// copyErr returns errCopied if the archive has a fork marker, which the other side of the fork has written.
+// copyErr returns errCopied if the archive has a fork marker, which the other side of the fork has written. The copy in both names is a
+// copy of the cluster's data directories, and not a mirror's copy.
 func (w *writer) copyErr() error {
 	if w.catalog.Forked {
 		return errCopied
@@ -204,7 +206,8 @@ func (w *writer) copyErr() error {
 }
 
 // CheckSoleWriter calls RunOnce, and then lists the archive again. The check succeeds only if the archive shows no history other than this
-// cluster's Raft log.
+// cluster's Raft log. The check precedes the deletion of objects that the state does not refer to, because after a fork such objects may
+// hold the other history's records.
 func (a *Archiver) CheckSoleWriter(ctx context.Context) error {
 	if _, err := a.RunOnce(ctx); err != nil {
 		return err
@@ -228,7 +231,8 @@ func (a *Archiver) CheckSoleWriter(ctx context.Context) error {
 }
 
 // CheckHistory returns an error if a cluster's archive shows that a copy of the cluster's data directories has run. After listing the
-// archive, CheckHistory calls committed, which must return at least the index of the cluster's last committed entry.
+// archive, CheckHistory calls committed, which must return at least the index of the cluster's last committed entry. In the opposite order,
+// entries archived in between would look like another history.
 func CheckHistory(ctx context.Context, objects objectstore.Store, clusterID string, committed func() (uint64, error)) error {
 	c, err := layout.Bucket{Objects: objects}.Catalog(ctx, clusterID)
 	if err != nil {

@@ -74,8 +74,8 @@ func Inspect(ctx context.Context, objects objectstore.Store) ([]Summary, error) 
 	return summaries, nil
 }
 
-// NodesOf returns the Raft addresses of a cluster's nodes at the time of the newest base. Releases before 0.5.0 did not record
-// addresses.
+// NodesOf returns the Raft addresses of a cluster's nodes at the time of the newest base, so that the caller can check whether the cluster
+// is still running. Releases before 0.5.0 did not record addresses.
 func NodesOf(ctx context.Context, objects objectstore.Store, cluster string) ([]string, error) {
 	b := layout.Bucket{Objects: objects}
 	c, err := b.Catalog(ctx, cluster)

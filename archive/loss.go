@@ -126,7 +126,8 @@ func (f *lossFinder) nameOffsets() (names []string, _ error) {
 }
 
 // compare replays the earlier state at an index, as a restore would, and records the earlier state in loss.Complete. compare also sets
-// loss.LaterOffsets to the number of offsets that f.state has and the earlier state does not.
+// loss.LaterOffsets to the number of offsets that f.state has and the earlier state does not, which shows the operator how much a restore
+// of the earlier state would lose.
 func (f *lossFinder) compare(ctx context.Context, c *layout.Catalog, index uint64, loss *Loss) error {
 	earlier, err := replay.Start(ctx, replay.Source{Objects: f.objects, ToIndex: index}, c, f.scratch)
 	if err != nil {

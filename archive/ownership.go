@@ -45,6 +45,7 @@ func errLevel(level uint64) error {
 func (t *term) whyNoArchive() error {
 	lineage := t.node.Lineage()
 	switch level := t.node.FeatureLevel(); {
+	// The cluster is read-only, or has ended.
 	case ops.NotOwner(lineage) != nil:
 		return ops.NotOwner(lineage)
 	case lineage.Archive == store.ArchiveAbandoned:
@@ -85,6 +86,8 @@ func (t *term) settleOwnership(ctx context.Context, now bool) error {
 	return t.update(ctx, ops.UpdateArchive{State: store.ArchiveOwned, Claim: owner.Number})
 }
 
+// newClaim returns the content of a claim for this cluster. The claim includes the Kafka leader epoch, so that a later restore can choose a
+// higher epoch.
 func (t *term) newClaim() layout.Claim {
 	return layout.Claim{Format: layout.Format, ClaimedAt: t.node.Now().UnixMilli(), LeaderEpoch: t.node.Lineage().LeaderEpoch}
 }
@@ -125,6 +128,7 @@ func (t *term) takeOver(ctx context.Context) error {
 // becomeOwner commits that the cluster owns the prefix with the given claim. If archiving is disabled, the archive is then abandoned, so
 // that object deletion does not wait for archiving.
 func (t *term) becomeOwner(ctx context.Context, own layout.Owner) error {
+	// Inherits records that the cluster also owns the objects of the clusters that it was restored from.
 	if err := t.update(ctx, ops.UpdateArchive{State: store.ArchiveOwned, Claim: own.Number, Inherits: true}); err != nil {
 		return err
 	}

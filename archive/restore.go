@@ -51,6 +51,7 @@ type Takeover struct {
 // Restore creates a new single-node cluster in dir, with a state from the archive. Unless the restore is read-only, the new cluster
 // takes over the prefix, and all earlier owners are ended. After an error, dir is empty, and the restore can be repeated.
 func Restore(ctx context.Context, o RestoreOptions, dir string, self raftnode.Peer) (raftnode.RestoreReport, Point, error) {
+	// Make the store's client retry a failed request many times.
 	ctx = storeretry.Patient(ctx)
 	r := &restorer{RestoreOptions: o, ctx: ctx, bucket: layout.Bucket{Objects: o.Objects}, self: self}
 	report, err := datadir.RestoreFrom(r, dir, self)

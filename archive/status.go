@@ -70,7 +70,8 @@ func (h *health) change(fn func()) {
 	fn()
 }
 
-// fallBehind starts measuring the lag, unless the archive is already behind.
+// fallBehind starts measuring the lag, unless the archive is already behind. The lag counts from the last read of the Raft log (readAt), if
+// any, because a change may have been committed right after that read.
 func (h *health) fallBehind() {
 	h.change(func() {
 		if h.behindSince.IsZero() {
@@ -100,6 +101,7 @@ func (h *health) forgetProblem() {
 	})
 }
 
+// reset clears the status when leadership ends, because only the leader reports on the archive.
 func (h *health) reset() {
 	h.read(0, time.Time{})
 	h.change(func() { h.index, h.behindSince, h.problem, h.forked = 0, time.Time{}, "", false })

@@ -16,6 +16,7 @@ import (
 const tailSegments = 4
 
 // lastEntry returns the last entry of the newest decodable segment, or nil if the newest tailSegments segments are all missing or corrupt.
+// Callers compare the entry with a Raft log, to detect a fork or a log that is behind the archive.
 func lastEntry(ctx context.Context, b layout.Bucket, c *layout.Catalog) (*raft.Log, error) {
 	newestFirst := slices.SortedFunc(slices.Values(c.Segments), func(x, y layout.Segment) int { return cmp.Compare(y.Last, x.Last) })
 	for _, s := range newestFirst[:min(len(newestFirst), tailSegments)] {

@@ -29,7 +29,8 @@ type encodedSegment struct {
 }
 
 // upload collects newly committed entries into segments, and uploads the due segments. The pending segment is due when full, or at the
-// deadline w.putBy if an entry changes what a restore brings back. If now is set, the deadline is ignored.
+// deadline w.putBy if an entry changes what a restore brings back. Other entries, such as Raft's internal entries, wait for the next
+// change. If now is set, the deadline is ignored.
 func (w *writer) upload(ctx context.Context, now bool) error {
 	readErr := w.collect(ctx)
 	// While more entries are committed than fit into one segment, queue full segments for parallel upload.
@@ -42,7 +43,8 @@ func (w *writer) upload(ctx context.Context, now bool) error {
 	return cmp.Or(w.putCollected(ctx, due), readErr)
 }
 
-// mayQueue reports whether one more segment can be uploaded in parallel with the queued segments and the pending segment.
+// mayQueue reports whether one more segment can be uploaded in parallel with the queued segments and the pending segment. Parallel uploads
+// need concurrentUploadsLevel, because releases below that feature level cannot read the keys of such segments.
 func (w *writer) mayQueue() bool {
 	return len(w.queued)+1 < concurrentUploads && w.node.FeatureLevel() >= concurrentUploadsLevel
 }

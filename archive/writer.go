@@ -81,6 +81,7 @@ func newWriter(ctx context.Context, t *term, owner layout.Owner) (*writer, error
 	if err != nil {
 		return nil, err
 	}
+	// SettledTail ignores segments that arrived ahead of an unfinished parallel upload, so this writer fills that gap.
 	tail := w.catalog.SettledTail()
 	w.next = cmp.Or(tail, committed.AppliedIndex) + 1
 	// If the archive ends with a base, there may be a gap between the last segment and the base. The entries in the gap also belong to the
@@ -160,7 +161,8 @@ func (w *writer) step(ctx context.Context, now bool) error {
 	return cmp.Or(err, listErr, w.scrubber.err, w.baseErr, w.copyErr())
 }
 
-// uploaded returns the highest index up to which no entry is waiting for upload.
+// uploaded returns the highest index up to which no entry is waiting for upload. Unlike the newest restorable index (w.end), the result can
+// be beyond a gap in the archive, for example after Raft has dropped entries that were not archived.
 func (w *writer) uploaded() uint64 {
 	if len(w.queued) > 0 {
 		return w.queued[0].First - 1
@@ -172,7 +174,8 @@ func (w *writer) uploaded() uint64 {
 func (w *writer) hasChanges() bool { return len(w.queued) > 0 || w.pending.Changes }
 
 // canRestore reports whether all changes up to an index can be restored. The archive need not reach the index if the entries in between
-// have been read and change nothing that a restore brings back.
+// have been read and change nothing that a restore brings back. For example, the log of an idle cluster may end with Raft's internal
+// entries, which cause no upload. The result is false until the scrub has verified the archive.
 func (w *writer) canRestore(index uint64) bool {
 	return w.scrubber.isVerified() && w.end > 0 && (w.end >= index || w.end >= w.uploaded() && w.next > index && !w.hasChanges())
 }
@@ -216,6 +219,7 @@ func (w *writer) startBase() {
 		}
 		defer backup.Release()
 		m := layout.NewManifest(w.node.Status().Peers)
+		// A later leader compares this hash of the base's last log entry with its own log, to detect a fork.
 		m.Entry = w.fingerprintAt(backup.Index())
 		to := layout.Base{Index: backup.Index(), TimeMs: w.node.Now().UnixMilli(), Nonce: u.nonce}
 		u.base, u.err = w.bucket.WriteBase(ctx, w.at, to, backup, m)

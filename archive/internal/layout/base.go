@@ -45,7 +45,7 @@ func NewManifest(members []raftnode.Peer) Manifest {
 	return m
 }
 
-// NewNonce returns the random part of a new base's key.
+// NewNonce returns the random part of a new base's key, which distinguishes bases that two leaders take at the same index.
 func NewNonce() string {
 	var nonce [8]byte
 	rand.Read(nonce[:]) // never fails

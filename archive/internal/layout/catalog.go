@@ -142,7 +142,8 @@ func (c *Catalog) Tail() (index uint64) {
 
 // SettledTail returns the highest index in the archive, like Tail, but ignores segments uploaded in parallel with an earlier segment whose
 // upload never completed. A gap before the returned index is a lost segment, whereas a gap after the returned index is simply the end of
-// the archive.
+// the archive. For example, suppose that the segments 1-10 and 21-30 exist. If the second segment has a Stored of 10, the segment was
+// uploaded while 11-20 was still in flight, and the result is 10. Without Stored, 11-20 was lost, and the result is 30.
 func (c *Catalog) SettledTail() uint64 {
 	newest, _ := c.NewestBase(func(Base) bool { return true })
 	index := newest.Index
@@ -157,7 +158,8 @@ func (c *Catalog) SettledTail() uint64 {
 	return index
 }
 
-// Chain returns the segments containing the entries after an index, up to the first gap. The segments may overlap.
+// Chain returns the segments containing the entries after an index, up to the first gap. A replay applies the segments in this order. The
+// segments may overlap, because two leaders can upload the same entries.
 func (c *Catalog) Chain(after uint64) (chain []Segment) {
 	for i := 0; ; {
 		// Among the segments beginning at or before the next entry, choose the segment that reaches furthest.
@@ -236,7 +238,8 @@ func DescribeRanges(ranges []Range) string {
 }
 
 // DropBelow removes from the catalog the bases, segments and floors that no state at or after floor needs. The result is their keys, for
-// the caller to delete.
+// the caller to delete. The newest complete base at or before the floor is kept, together with the later segments, because a restore of the
+// floor's state starts from that base.
 func (c *Catalog) DropBelow(floor uint64) (keys []string) {
 	needed, _ := c.NewestBase(func(b Base) bool { return b.Index <= floor })
 	return c.drop(func(b Base) bool { return b.Index < needed.Index }, needed.Index, floor)

@@ -65,6 +65,7 @@ func (b Bucket) PutNote(ctx context.Context, n Note) (time.Time, error) {
 	key := noteKey
 	err := b.PutJSON(ctx, key, n)
 	if walk.IsRetained(err) || objectstore.CauseOf(err) == objectstore.CauseThrottled {
+		// The number decreases over time, so a listing returns the newest note first.
 		key = fmt.Sprintf("%s%019d", DatedNotesPrefix, math.MaxInt64-time.Now().UnixNano())
 		err = b.PutJSON(ctx, key, n)
 	}

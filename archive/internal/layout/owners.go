@@ -117,7 +117,8 @@ func (b Bucket) TakeOver(ctx context.Context, own Owner, c Claim) error {
 	return nil
 }
 
-// End writes a cluster's ended marker. The cluster notices the marker within one archive interval.
+// End writes a cluster's ended marker, with the ID of the cluster that takes over (by). The cluster notices the marker within one archive
+// interval.
 func (b Bucket) End(ctx context.Context, cluster, by string) error {
 	return b.PutJSON(ctx, Location(cluster).Ended(), ending{by})
 }
@@ -130,7 +131,7 @@ func (b Bucket) ReadClaim(ctx context.Context, o Owner) (c Claim, _ error) {
 	return c, checkFormat(o.Key(), c.Format)
 }
 
-// HighestEpoch returns the highest Kafka leader epoch in the owners' claims.
+// HighestEpoch returns the highest Kafka leader epoch in the owners' claims. A restore gives the new cluster a higher epoch.
 func (b Bucket) HighestEpoch(ctx context.Context, owners []Owner) (epoch int32, _ error) {
 	for _, o := range owners {
 		c, err := b.ReadClaim(ctx, o)

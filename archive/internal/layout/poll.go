@@ -8,7 +8,8 @@ import (
 	"github.com/cpnode/cpnode/objectstore"
 )
 
-// ListNewSegments adds to the catalog the segments after the last known segment. A few new segments take a single request.
+// ListNewSegments adds to the catalog the segments after the last known segment. A few new segments take a single request. A mirror polls
+// the source in this way between two listings of the whole archive.
 func (b Bucket) ListNewSegments(ctx context.Context, c *Catalog) error {
 	var after string
 	if chain := c.Chain(c.newestBaseIndex()); len(chain) > 0 { // list segments beyond a gap again, to find what fills the gap

@@ -21,6 +21,8 @@ type Wanted struct {
 	Size int64
 }
 
+// weight returns how much of the prefetch memory a download reserves. An object larger than prefetchBytes reserves all of the memory,
+// because a larger reservation would never be granted.
 func (w Wanted) weight() int64 { return min(w.Size, prefetchBytes) }
 
 // Fetcher reads objects ahead of their use, and returns them in order.

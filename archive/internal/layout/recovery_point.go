@@ -14,7 +14,8 @@ type KeyRange struct {
 }
 
 // RecoveryPoint returns the keys that a restore of the newest state reads: the newest base, and the later segments. The keys are grouped so
-// that a single listing can check each group.
+// that a single listing can check each group. The leader passes the result to HasAll, to detect a deleted object without listing the whole
+// archive.
 func (c *Catalog) RecoveryPoint() (ranges []KeyRange) {
 	base, ok := c.NewestBase(func(Base) bool { return true })
 	if !ok {
@@ -34,6 +35,7 @@ func (c *Catalog) RecoveryPoint() (ranges []KeyRange) {
 		first = min(first, s.First)
 		segments.keys = append(segments.keys, c.At.Segment(s))
 	}
+	// This prefix of the first segment's key sorts just before that key, so the listing skips the older segments.
 	segments.after = fmt.Sprintf("%s%019d", segments.prefix, first)
 	return []KeyRange{parts, segments}
 }

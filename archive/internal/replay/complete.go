@@ -49,6 +49,8 @@ func NewestComplete(
 		if err := s.replay(ctx, b.Index, until, path); err != nil {
 			return 0, err
 		}
+		// If no state from this base on is complete, search the states from the previous base up to this base, unless they are below the
+		// floor.
 		if s.newest > 0 || b.Index <= s.floor {
 			break
 		}
@@ -77,6 +79,7 @@ func (s *search) replay(ctx context.Context, base, until uint64, path string) er
 	if err != nil {
 		return err
 	}
+	// Above, ToIndex has selected the base. From here on, ToIndex is where the replay stops.
 	r.from.ToIndex = until
 	r.Observe = s.observe
 	r.observesEach = true

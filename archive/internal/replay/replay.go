@@ -161,6 +161,7 @@ func Open(ctx context.Context, from Source, c *layout.Catalog, path string) (*Re
 	if r.State, err = store.Open(path, store.Options{Sync: store.SyncNever}); err != nil {
 		return nil, err
 	}
+	// A replay has no node to stop, and does not wait for disk space. The method apply gets any failure from Machine.Err.
 	if r.Machine, err = fsm.New(r.State, fsm.Owner{Stopped: func(error) {}, NoSpace: func(error) bool { return false }}); err == nil {
 		err = r.notePoint()
 	}
@@ -170,7 +171,8 @@ func Open(ctx context.Context, from Source, c *layout.Catalog, path string) (*Re
 	return r, nil
 }
 
-// extract writes to path the newest base at or before the selected state. If the base is corrupt, extract tries older bases.
+// extract writes to path the newest base at or before the selected state. If the base is corrupt, extract tries older bases, from which the
+// same state is reached by applying more segments.
 func (r *Replayer) extract(ctx context.Context, c *layout.Catalog, path string) error {
 	var corruption error
 	for _, b := range slices.Backward(c.CompleteBases()) {
@@ -232,7 +234,8 @@ func (r *Replayer) Advance(ctx context.Context, c *layout.Catalog) error {
 	return nil
 }
 
-// without returns a copy of the catalog without the segments that contain the entry after index.
+// without returns a copy of the catalog without the segments that contain the entry after index. After a replay has failed at that entry,
+// the copy shows which ranges can still be restored.
 func without(c *layout.Catalog, index uint64) *layout.Catalog {
 	rest := *c
 	rest.Segments = slices.DeleteFunc(slices.Clone(c.Segments), func(s layout.Segment) bool { return s.First <= index+1 && index < s.Last })
@@ -242,6 +245,7 @@ func without(c *layout.Catalog, index uint64) *layout.Catalog {
 // applyChain downloads and applies the segments after r.Last, the last log index read, up to the selected state or the first gap. r.arrived
 // is set once the selected state is reached.
 func (r *Replayer) applyChain(ctx context.Context, c *layout.Catalog) error {
+	// Omit the segments that begin after ToIndex. The time 0 disables the check of ToTime, which ApplySegment makes for each entry.
 	chain := slices.DeleteFunc(c.Chain(r.Last), func(s layout.Segment) bool { return r.arrived || r.from.after(s.First, 0) })
 	objects := make([]layout.Wanted, len(chain))
 	for i, s := range chain {
@@ -272,6 +276,7 @@ func (r *Replayer) ApplySegment(at layout.Location, s layout.Segment, content []
 		return err
 	}
 	batch := make([]*raft.Log, 0, applyBatch)
+	// Skip the entries that the base or an overlapping segment has already supplied.
 	for _, entry := range entries[r.Last+1-s.First:] {
 		if r.arrived = r.from.after(entry.Index, r.timeOf(entry)); r.arrived {
 			break

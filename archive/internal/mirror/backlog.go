@@ -78,6 +78,7 @@ func (m *mirror) catchUp(ctx context.Context) error {
 	if err := m.copyClaim(ctx); err != nil {
 		return err
 	}
+	// Only the first pass lists the target. Each upload is added to the listing, so a later pass copies only the difference.
 	if m.backlog.present == nil {
 		present, err := m.listTarget(ctx, nil)
 		if err != nil {

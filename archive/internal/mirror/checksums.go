@@ -29,7 +29,7 @@ type blockSums struct {
 
 func (s blockSums) memoryBytes() int { return objectOverheadBytes + crc32.Size*len(s.sums) }
 
-// widen extends a range of the object to whole blocks.
+// widen extends a range of the object to whole blocks, because only a whole block can be verified with its checksum.
 func (s blockSums) widen(from, to int64) (blockFrom, blockTo int64) {
 	return from - from%blockBytes, min((to+blockBytes-1)/blockBytes*blockBytes, s.size)
 }

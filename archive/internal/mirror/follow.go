@@ -77,7 +77,8 @@ func (m *mirror) resume(ctx context.Context) error {
 	return m.enterInStep()
 }
 
-// enterInStep switches to the state inStep, and treats all objects of the current scratch state as copied.
+// enterInStep switches to the state inStep, and treats all objects of the current scratch state as copied. From then on, m.refs reports
+// only the objects and table versions that later segments add.
 func (m *mirror) enterInStep() error {
 	m.state = inStep
 	m.backlog = backlog{}
@@ -125,6 +126,7 @@ func (m *mirror) readBatch(ctx context.Context) error {
 	defer contents.Close()
 	b := &batch{after: m.scratch.Point.Index, copied: walk.NewListing(), recipes: newRecipes()}
 	scratch := m.scratch
+	// While a segment is applied, these callbacks add the new objects, table versions and recipes to the batch.
 	scratch.Observe = func(tx *store.ReadTx) error { return m.refs.Added(tx, b) }
 	if m.Rebuild {
 		scratch.BeforeMerge = b.recipes.addMerge
@@ -177,10 +179,13 @@ func (m *mirror) apply(s layout.Segment, content []byte) error {
 	return stop("the archive cannot be replayed: %w", err)
 }
 
+// errOtherHistory returns the error that stops the mirror after a digest mismatch, which shows that the source's Raft log has diverged from
+// the log in the copy.
 func errOtherHistory(err error) error {
 	return stop("the source has another history than the copy (%w): %s", err, useAnotherTarget)
 }
 
+// AddObject implements walk.Collector. The object is only recorded here, and copyBatch copies the object later.
 func (b *batch) AddObject(o walk.Need) error {
 	b.objects = append(b.objects, o)
 	return nil

@@ -65,6 +65,7 @@ func (l *lostObjects) update(retried []walk.Need, copied *walk.Listing, still lo
 			delete(l.fileIDs, n.Key)
 		}
 	}
+	// Add only table files, which a newly readable manifest can reveal. The retried data objects were already counted.
 	l.list(slices.DeleteFunc(slices.Clone(still.needs), func(n walk.Need) bool { return n.Table == nil }))
 }
 

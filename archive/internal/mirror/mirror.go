@@ -245,6 +245,7 @@ func (m *mirror) step(ctx context.Context) (hasCaughtUp bool, _ error) {
 	if err := m.follow(ctx); err != nil || m.state != inStep {
 		return false, err
 	}
+	// The rest of the step runs only once the copy has reached the end of the source's archive.
 	if hasAll, err := m.upstream.endsAt(m.scratch.Last); !hasAll {
 		return false, err
 	}
@@ -281,8 +282,9 @@ func (m *mirror) noteProgress(ctx context.Context) error {
 	return nil
 }
 
-// putNote writes the mirror's note to the target, and returns the upload time by the target's clock. If the source is itself a copy,
-// the note still identifies the cluster's own store, because a failover must end the cluster there.
+// putNote writes the mirror's note to the target, and returns the upload time by the target's clock. If the source is itself a copy, the
+// note still identifies the cluster's own store, because a failover must end the cluster there. In such a chain of mirrors, this copy is
+// also no more up to date than the source's own note reports.
 func (m *mirror) putNote(ctx context.Context) (putAt time.Time, _ error) {
 	note := layout.Note{
 		Format: layout.Format, Source: m.SourceLocation, CaughtUpAt: m.upstream.listedAt.UnixMilli(), LostObjects: m.metrics.lost.count(),

@@ -88,6 +88,7 @@ func (r *rebuilder) rebuildAll(merged []walk.Need) error {
 	for len(merged) > 0 {
 		r.downloads.Wait() // the downloaded objects may be inputs
 		g := newGroup()
+		// Fill the group until the next object does not fit, or has an input that is itself in the group.
 		for ; len(merged) > 0 && g.accepts(merged[0], r.recipes.pieces[merged[0].Key]); merged = merged[1:] {
 			g.add(g.planOutput(merged[0], r.recipes.pieces[merged[0].Key], r.checksums))
 		}
@@ -198,7 +199,8 @@ func inParallel[T any](items []T, do func(T) error) error {
 }
 
 // spendGets reports whether a group's GETs are worthwhile: each GET must save bytesPerGet of downloads from the source. Any excess GETs are
-// allowed while the process's fixed budget, spareGets, is sufficient, and are deducted from the budget.
+// allowed while the process's fixed budget, spareGets, is sufficient, and are deducted from the budget. For example, 10 GETs that save 4 *
+// bytesPerGet use 6 GETs of the budget.
 func (r *rebuilder) spendGets(gets, savedBytes int64) bool {
 	excess := max(gets-savedBytes/bytesPerGet, 0)
 	if excess > *r.spareGets {
@@ -273,6 +275,7 @@ func (r *rebuilder) retryRead(read func(context.Context) error) error {
 // source the bytes after the last piece, and then verifies and uploads the whole object. A failed output is skipped without an error,
 // because the caller downloads failed outputs.
 func (r *rebuilder) complete(o *output) error {
+	// Only an inline piece has bytes here. For any other piece, the write is empty.
 	for i := range o.pieces {
 		if _, err := o.file.WriteAt(o.pieces[i].inline, o.pieces[i].position); err != nil {
 			return err

@@ -65,7 +65,8 @@ type group struct {
 
 func newGroup() *group { return &group{outputs: map[string]*output{}, sums: map[string]blockSums{}} }
 
-// accepts reports whether an object fits into the group, and has no input that the group has yet to rebuild.
+// accepts reports whether an object fits into the group, and has no input that the group has yet to rebuild. Inputs are read from the copy,
+// so an object with such an input must wait for the next group.
 func (g *group) accepts(n walk.Need, pieces []piece) bool {
 	isInGroup := func(p piece) bool { return p.input != nil && g.outputs[p.input.ObjectKey] != nil }
 	return g.bytes+n.Size <= groupBytes && !slices.ContainsFunc(pieces, isInGroup)
@@ -94,8 +95,9 @@ type inputRead struct {
 	placements []placement
 }
 
-// planReads returns the ranged GETs that fetch the group's pieces from their inputs, and the total size of the fetched pieces. Nearby
-// pieces of the same input share a GET. Inline pieces need no GET, and are not counted.
+// planReads returns the ranged GETs that fetch the pieces of the group's outputs from their inputs, and the total size of the fetched
+// pieces. A group is a set of outputs rebuilt together, so that nearby pieces of the same input share a GET even if they belong to
+// different outputs. Inline pieces need no GET, and are not counted.
 func (g *group) planReads() (reads []inputRead, bytes int64) {
 	var placements []placement
 	for _, o := range g.outputs {

@@ -134,7 +134,8 @@ type rowFinder struct {
 }
 
 // replacedBy returns the consecutive rows of one partition that an item of a merge replaces. The result is empty unless the state has
-// exactly the item's number of rows (item.Replaced) and bytes.
+// exactly the item's number of rows (item.Replaced) and bytes. A difference means that the rows have changed since the merger read them, so
+// they do not describe the merged object's bytes.
 func (f *rowFinder) replacedBy(item ops.MergeBatch) (rows []store.Batch, _ error) {
 	if isFound, err := f.seek(item); err != nil || !isFound {
 		return nil, err

@@ -24,6 +24,8 @@ type upstream struct {
 	hasStalled bool
 }
 
+// reviewInterval returns the time between two reviews, which is ten polls. The same interval is the minimum time between two regular writes
+// of the note, and the first pause before lost objects are retried.
 func (m *mirror) reviewInterval() time.Duration { return 10 * m.Interval }
 
 // pollSource updates the listing of the source, with a full review if a review is due or the mirror is behind. Otherwise only the new
@@ -112,6 +114,7 @@ func (u *upstream) newestBase() layout.Base {
 func (m *mirror) isLeftBehind() bool {
 	u := &m.upstream
 	last := m.scratch.Last
+	// Another cluster has taken over the source, as after a restore. That cluster has a separate archive, which begins with a base.
 	if u.owner.ClusterID != m.scratch.Point.ClusterID {
 		return true
 	}

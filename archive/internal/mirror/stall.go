@@ -58,7 +58,8 @@ func (m *mirror) checkForStall(ctx context.Context) error {
 	return err
 }
 
-// newestProducedKey returns the key of the newest object from a broker's write path, or "" if there is none among the recent files.
+// newestProducedKey returns the key of the newest object from a broker's write path, or "" if there is none among the recent files. A
+// broker process's keys ascend, so checkForStall lists from this key on to find objects that were uploaded later.
 func (m *mirror) newestProducedKey() (key string, _ error) {
 	err := m.scratch.State.View(func(tx *store.ReadTx) error {
 		last := tx.Meta().LastFileID

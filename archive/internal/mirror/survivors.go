@@ -88,7 +88,8 @@ func (s *survivors) addArchive(ctx context.Context, c *layout.Catalog, index uin
 	return nil
 }
 
-// isSuspect reports whether n is a metadata file, manifest list or manifest of a table whose metadata could not be read completely.
+// isSuspect reports whether n is a metadata file, manifest list or manifest of a table whose metadata could not be read completely. Such a
+// file may be corrupt, so the sweep verifies the file, and copies the file again if necessary.
 func (s *survivors) isSuspect(n walk.Need) bool { return n.ListsFiles() && s.folders[n.Table.Folder] }
 
 // isGarbage reports whether the sweep may delete an object: the object is older than s.before, and is not needed by any kept state.

@@ -22,6 +22,7 @@ type sweeper struct{ sides }
 func (m *sweeper) sweep(ctx context.Context, before time.Time) error {
 	err := m.prune(ctx, before)
 	if layout.IsLost(err) { // the states after the corrupt part cannot be replayed, so their objects are unknown
+		// err is not wrapped, so that the result satisfies layout.IsLost only if repairOnly cannot replay the newest state either.
 		damage := fmt.Errorf("nothing is deleted until a corrupt part of the archive has left the window: %s", err.Error())
 		return cmp.Or(m.repairOnly(ctx), damage)
 	}
@@ -32,7 +33,8 @@ func (m *sweeper) sweep(ctx context.Context, before time.Time) error {
 	return err
 }
 
-// repairOnly copies the missing objects of the copy's newest state, and deletes nothing.
+// repairOnly copies the missing objects of the copy's newest state, and deletes nothing. repairOnly replaces a regular sweep while a
+// missing or corrupt base or segment hides which objects the earlier states need.
 func (m *sweeper) repairOnly(ctx context.Context) (err error) {
 	s := &survivors{sweeper: m}
 	defer s.close()
@@ -116,7 +118,8 @@ func (m *sweeper) listArchives(ctx context.Context) (archives []*layout.Catalog,
 }
 
 // findFloor returns the newest restorable state whose base or segment was uploaded to the copy before the given time, as a position in
-// archives and a log index. Both are zero if there is no such state.
+// archives and a log index. Both are zero if there is no such state. The state is the oldest state that the window must keep, and so
+// becomes the copy's new floor.
 func findFloor(archives []*layout.Catalog, before time.Time) (archive int, index uint64) {
 	for i, c := range slices.Backward(archives) {
 		ranges := c.Ranges()
@@ -141,7 +144,7 @@ func findFloor(archives []*layout.Catalog, before time.Time) (archive int, index
 
 // raiseFloor writes the given floor to the last archive, and a floor beyond the end to each earlier archive, which makes the whole earlier
 // archive obsolete. The result lists the keys of the bases, segments and floors now obsolete. An error is returned if a restore from the
-// copy has ended a copied cluster.
+// copy has ended a copied cluster. archives are in the order of their claims, and the last archive contains the oldest state to keep.
 func (m *sweeper) raiseFloor(ctx context.Context, archives []*layout.Catalog, floor uint64) (obsolete []string, _ error) {
 	for i, c := range archives {
 		isLast := i == len(archives)-1

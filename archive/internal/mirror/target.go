@@ -127,7 +127,8 @@ func (m *mirror) copyClaim(ctx context.Context) error {
 }
 
 // publishBase uploads the scratch state to the copy as a base. The copy must already have all objects of the scratch state. The manifest,
-// which lists the cluster's nodes, comes from the source's newest base.
+// which lists the cluster's nodes, comes from the source's newest base. The base is stored under the cluster's ID (listed.At), as in the
+// source.
 func (m *mirror) publishBase(ctx context.Context) error {
 	at := m.upstream.listed.At
 	manifest, err := m.source.ReadManifest(ctx, at, m.upstream.newestBase())
@@ -144,6 +145,7 @@ func (m *mirror) publishBase(ctx context.Context) error {
 	}
 	defer snapshot.Release()
 	base := layout.Base{Index: m.scratch.Point.Index, TimeMs: m.scratch.Point.TimeMs, Nonce: layout.NewNonce()}
+	// Entry is the fingerprint (hash) of the log entry at a base's index, which a leader uses to detect a fork.
 	manifest.Entry = "" // the source's fingerprint is for a different index
 	if _, err := m.target.WriteBase(ctx, at, base, snapshot, manifest); err != nil {
 		return fmt.Errorf("write a base: %w", err)

@@ -180,7 +180,8 @@ func (t *transfer) copy(n walk.Need, replaces bool) error {
 	}
 	defer spool.Close() //nolint:errcheck // it has no name, and is of no further use
 	err = from.Download(t.ctx, key, n.Size, spool, func() error { return t.check(n, spool) })
-	// Copy a corrupt data object anyway: the intact record batches are worth keeping, and each batch has a checksum.
+	// Copy a corrupt data object anyway: the intact record batches are worth keeping, and each batch has a checksum. The object still
+	// counts as lost, and is not uploaded if replaces is set.
 	isPartlyIntact := errors.Is(err, layout.ErrFailsOwnChecksum) && n.Table == nil && !replaces
 	if isPartlyIntact {
 		t.recordLost(n)
@@ -276,7 +277,8 @@ func (t *transfer) skipIfLost(n walk.Need, err error) error {
 	return nil
 }
 
-// recordLost records an object as lost, unless only a backup needs the object.
+// recordLost records an object as lost, unless only a backup needs the object (IsHeld). The cluster may delete such an object at any time,
+// because the backup's hold can be released.
 func (t *transfer) recordLost(n walk.Need) {
 	if n.IsHeld {
 		return
@@ -307,8 +309,8 @@ func (t *transfer) wait() (losses, error) {
 }
 
 // finish waits for a transfer that copies a cluster's states from index on, and logs and returns the losses. Objects missing at the source
-// count as lost only if index is still in the source's window. Otherwise finish returns errOutdated. The same applies if a table's metadata
-// file or manifest is missing at the source, even if the copy has that file.
+// count as lost only if index is still in the source's window. Otherwise the cluster may have deleted the objects on purpose, and finish
+// returns errOutdated. The same applies if a table's metadata file or manifest is missing at the source, even if the copy has that file.
 func (t *transfer) finish(cluster string, index uint64) (losses, error) {
 	lost, err := t.wait()
 	if err != nil || lost.isEmpty() {

@@ -140,7 +140,8 @@ func (p Place) IsSoundInOnePass(ctx context.Context, n Need) bool {
 	return HasSoundRecords(n, body)
 }
 
-// IsIntactInOneDownload is like IsSoundInOnePass, but also accepts a table file, which is buffered.
+// IsIntactInOneDownload is like IsSoundInOnePass, but also accepts a table file, which is buffered. There is no retry, so a false result
+// does not prove a problem.
 func (p Place) IsIntactInOneDownload(ctx context.Context, tables Tables, n Need) bool {
 	if ops.IsBrokerKey(n.Key) {
 		return p.IsSoundInOnePass(ctx, n)
@@ -149,7 +150,8 @@ func (p Place) IsIntactInOneDownload(ctx context.Context, tables Tables, n Need)
 	return err == nil && problem == (Problem{})
 }
 
-// HasSoundRecords reports whether n is a data object, and content has the expected size and consists of intact record batches.
+// HasSoundRecords reports whether n is a data object that a broker wrote, and content has the expected size and consists of intact record
+// batches.
 func HasSoundRecords(n Need, content io.Reader) bool {
 	if !ops.IsBrokerKey(n.Key) {
 		return false
@@ -192,6 +194,8 @@ func (p Place) readWithRetries(ctx context.Context, tables Tables, n Need, into 
 		default:
 			failed++
 		}
+		// After the last attempt, or earlier if retries would be slow or useless, check whether the object is the cause rather than the
+		// store.
 		if IsDiagnosisDue(err, failed, readAttempts) {
 			if unreadable := diagnose(ctx, objects, key, err, p.AcceptsAnyWitness); unreadable.Kind != "" {
 				return unreadable, nil

@@ -120,7 +120,8 @@ type watchedStore struct {
 	unreadable map[string]bool
 }
 
-// Get passes a failure count of 1 to open, which selects the longer stall limit.
+// Get starts a download of a table file that times out without progress, or returns ErrNotFound for a file known to be unreadable. Get
+// passes a failure count of 1 to open, which selects the longer stall limit.
 func (s watchedStore) Get(ctx context.Context, key string) (io.ReadCloser, error) {
 	if s.unreadable[TablesPrefix+key] {
 		return nil, objectstore.ErrNotFound

@@ -205,8 +205,9 @@ func (x *examiner) report(n Need, problem Problem) {
 	}
 }
 
-// explainPartial downloads the metadata files and manifests of the table versions that could not be walked completely. This finds files
-// that have the right size but corrupt content. explainPartial does nothing if Only restricts the examination.
+// explainPartial downloads the metadata files and manifests of the table versions that could not be walked completely. A listing or a
+// look-up does not reveal a file that has the right size but corrupt content, so these downloads identify the file that stopped the walk.
+// explainPartial does nothing if Only restricts the examination.
 func (x *examiner) explainPartial(ctx context.Context, partial []Version) error {
 	if len(partial) == 0 || x.Only != nil {
 		return nil

@@ -29,6 +29,7 @@ type References struct {
 // SkipAll marks everything in the current state as seen, so that Added reports only later additions.
 func (r *References) SkipAll(tx *store.ReadTx) error {
 	r.lastFileID = tx.Meta().LastFileID
+	// The visit does nothing, but the call remembers each table's current version.
 	return r.eachNewVersion(tx, func(Version) error { return nil })
 }
 

@@ -54,7 +54,8 @@ var (
 )
 
 // causeOf classifies the error of a download. Unlike in [objectstore.CauseOf], a connection that ends early and a disk read error both
-// count as CauseInterrupted.
+// count as CauseInterrupted. They may indicate corruption, because stores such as MinIO and Garage truncate the download of a corrupt
+// object.
 func causeOf(err error) objectstore.Cause {
 	cause := objectstore.CauseOf(err)
 	if cause != objectstore.CauseUnreachable && cause != objectstore.CauseUnknown {
@@ -152,6 +153,7 @@ type comparison struct {
 	searchReads      int
 }
 
+// isDenial reports whether the suspect's download failed because of permissions or an encryption key, rather than possible corruption.
 func (c *comparison) isDenial() bool { return slices.Contains(causesOfDenial, c.cause) }
 
 // failsLikeOriginal reports whether err has the same cause as the original failure, or a cause that indicates corruption.
@@ -172,8 +174,9 @@ func (c *comparison) read(ctx context.Context, key string, s span, limit time.Du
 	return readRange(ctx, c.objects, key, s.from, make([]byte, s.size()), limit)
 }
 
-// keepsFailing reports whether some range of the suspect, at or after the offset from, fails on every read while every read of the
-// witness succeeds.
+// keepsFailing reports whether some range of the suspect, at or after the offset from, fails on every read while every read of the witness
+// succeeds. from is the number of bytes that the failed download received, so the earlier bytes are known to be readable. A denial applies
+// to the whole object, so the first byte is compared in that case.
 func (c *comparison) keepsFailing(ctx context.Context, from int64) bool {
 	if c.isDenial() {
 		return c.alternate(ctx, span{0, 1}) == nil
@@ -186,6 +189,7 @@ func (c *comparison) keepsFailing(ctx context.Context, from int64) bool {
 // is sought among the keys after the suspect's key, so that the listing excludes the suspect. After an attempt to overwrite a corrupt
 // object, Ceph hangs on every request for the object's key, and on every listing including the key.
 func (c *comparison) hangsWithItsListing(ctx context.Context, key string) bool {
+	// The real size is unknown. A size of 1 makes the comparison read only the first byte.
 	c.suspect = objectstore.Object{Key: key, Size: 1}
 	later, _ := c.list(ctx, directoryOf(key), key) // an error only reduces the number of candidates
 	s := &witnessSearch{comparison: c, tried: map[string]bool{key: true}}
@@ -195,6 +199,7 @@ func (c *comparison) hangsWithItsListing(ctx context.Context, key string) bool {
 // narrow recursively searches the range s of the suspect for a failing part no larger than a probe of the witness, so that the two reads
 // are comparable. The search ends after maxSearchReads reads.
 func (c *comparison) narrow(ctx context.Context, s span) (_ span, isFound bool) {
+	// The range is small enough, and is not read here. The caller confirms the failure with alternate.
 	if s.size() <= c.probeSize(c.witness) {
 		return s, s.size() > 0
 	}

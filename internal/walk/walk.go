@@ -47,7 +47,8 @@ type Need struct {
 	IsHeld bool
 }
 
-// ListsFiles reports whether the need is a table's metadata file, manifest list or manifest.
+// ListsFiles reports whether the need is a table's metadata file, manifest list or manifest, as opposed to a Parquet or Puffin file. These
+// files list the table's other files, so a walk cannot find those other files while such a file is unreadable.
 func (n Need) ListsFiles() bool {
 	hasRows := strings.HasSuffix(n.Key, ".parquet") || strings.HasSuffix(n.Key, ".puffin")
 	return strings.HasPrefix(n.Key, TablesPrefix) && !hasRows
@@ -135,6 +136,7 @@ func (w *Walk) AddVersion(v Version) error {
 			}
 			return isNew
 		})
+		// If only that one file is unreadable, the version is partial. Any other error, such as an outage of the store, ends the walk.
 		if failed, hasKey := errors.AsType[downloadError](err); hasKey && IsUnreadable(w.ctx, w.from, failed.key, err) {
 			isWhole = false
 		} else if err != nil {

@@ -79,7 +79,8 @@ func newComparison(
 
 func directoryOf(key string) string { return key[:strings.LastIndex(key, "/")+1] }
 
-// familyOf returns the prefix of the cluster or the table to which a key belongs.
+// familyOf returns the prefix of the cluster or the table to which a key belongs. For example, the result is "CLUSTER/" for the data object
+// CLUSTER/merged/PROCESS/NUMBER, and TablesPrefix + "TABLE/" for a file in the table directory TABLE.
 func familyOf(key string) string {
 	rest := strings.TrimPrefix(key, TablesPrefix)
 	return key[:len(key)-len(rest)+strings.Index(rest, "/")+1]
@@ -119,6 +120,7 @@ func (c *comparison) readWitness(ctx context.Context, times int) error {
 	return nil
 }
 
+// probe reads the first bytes of a witness or a candidate, and fails if the read makes no progress for quickLimit.
 func (c *comparison) probe(ctx context.Context, o objectstore.Object) error {
 	return c.read(ctx, o.Key, span{0, c.probeSize(o)}, quickLimit)
 }
@@ -167,7 +169,7 @@ func (s *witnessSearch) candidates(listed []objectstore.Object) []objectstore.Ob
 }
 
 // try probes the candidates concurrently, and makes the largest readable candidate the witness. The result reports whether there is a
-// witness. Candidates that fail like the suspect are counted in s.failures.
+// witness. Candidates that fail like the suspect are counted in s.failures, from which newComparison recognizes a widespread failure.
 func (s *witnessSearch) try(ctx context.Context, candidates []objectstore.Object) bool {
 	errs := make([]error, len(candidates))
 	var probes sync.WaitGroup

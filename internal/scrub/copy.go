@@ -67,9 +67,10 @@ func (r *Repairer) describeCopyProblem(ctx context.Context) string {
 	return objectstore.Explain(err)
 }
 
-// LookUpCopy downloads an object from the mirror copy, and reports whether the copy has the object intact. Found means that the object is
-// intact or inaccessible there. Missing means that the object is missing or corrupt there, or is not needed by the state. If neither is
-// set, there is no copy, or the copy cannot be used. LookUpCopy is safe for concurrent use.
+// LookUpCopy downloads an object from the mirror copy, and reports whether the copy has the object intact. GiveUp requests this look-up
+// from the leader, to avoid discarding records that the copy can restore. Found means that the object is intact or inaccessible there.
+// Missing means that the object is missing or corrupt there, or is not needed by the state. If neither is set, there is no copy, or the
+// copy cannot be used. LookUpCopy is safe for concurrent use.
 func (r *Repairer) LookUpCopy(ctx context.Context, key string) (*api.LookUpCopyResponse, error) {
 	response := &api.LookUpCopyResponse{HasCopy: r.Copy != nil}
 	if r.Copy == nil {

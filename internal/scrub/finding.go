@@ -21,7 +21,7 @@ type Finding struct {
 	FileID uint64 `json:"file_id,omitzero"`
 }
 
-// NewFinding returns a finding without records.
+// NewFinding returns the finding for a need with a problem. The lost offset ranges (Records) are empty until NameRecords sets them.
 func NewFinding(n walk.Need, problem walk.Problem) Finding {
 	f := Finding{api.Damage{ObjectKey: n.Key}, n.Size, n.FileID}
 	f.setProblem(problem)
@@ -38,7 +38,7 @@ func (f *Finding) setProblem(problem walk.Problem) {
 }
 
 // IsInaccessible reports whether the object may be intact despite being unreadable; see [walk.Problem.IsInaccessible]. The result is true
-// for every unreadable object that a release before 0.8.0 found.
+// for every unreadable object that a release before 0.8.0 found, because such a finding has no Cause.
 func (f *Finding) IsInaccessible() bool {
 	return walk.Problem{Kind: walk.Kind(f.Kind), Cause: objectstore.Cause(f.Cause)}.IsInaccessible()
 }

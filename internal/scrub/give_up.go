@@ -177,6 +177,7 @@ func (g *GiveUp) move(ctx context.Context, loss *Loss, rows []salvaged) (moved i
 			return 0, err
 		}
 		first, last := row.hole()
+		// Unmerged also allows the move of a row that was never merged. Lost marks a row whose new bytes omit records.
 		request.Batches = append(request.Batches, ops.MoveBatch{
 			TopicID: row.TopicID, Partition: row.Partition, FileID: int64(loss.FileID), BaseOffset: row.BaseOffset,
 			LastOffset: row.LastOffset, ByteOffset: int64(len(content)), ByteSize: int64(len(batches)), Unmerged: true, Lost: first <= last,
@@ -266,6 +267,7 @@ func fill(first, last int64, log *ops.FoundBatches) (batches []byte) {
 			continue
 		}
 		if producer, isMarker := abortedBy[first]; isMarker {
+			// Write an abort marker (commit is false) with the producer epoch 0.
 			batches = append(batches, txnmarker.Encode(producer, 0, false, recordbatch.NoTimestamp)[:]...)
 		} else {
 			batches = recordbatch.AppendGap(batches, end-first)

@@ -44,7 +44,9 @@ func (g *GiveUp) checkIsLost(ctx context.Context, f *Finding) error {
 	return err
 }
 
-// findRecoverable returns the reason why the records of a finding may still be recoverable, or "" if there is none.
+// findRecoverable returns the reason why the records of a finding may still be recoverable, or "" if there is none. The records may be in
+// the mirror copy, in an earlier version of the object in a versioned bucket, in a replica of the bucket, or in the store's own redundant
+// data.
 func (g *GiveUp) findRecoverable(ctx context.Context, f *Finding) (reason string, _ error) {
 	checks := []func(context.Context, *Finding) (string, error){g.findInCopy, g.findEarlierVersion, g.findInReplica, findInStore}
 	for _, check := range checks {

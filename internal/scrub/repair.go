@@ -39,7 +39,8 @@ type Outcome struct {
 	isLostInCopy bool
 }
 
-// IsLostInBoth reports whether neither the cluster's store nor the copy has the intact bytes.
+// IsLostInBoth reports whether neither the cluster's store nor the copy has the intact bytes. An inaccessible object may be intact, so the
+// result is false if the object is inaccessible in either store.
 func (o *Outcome) IsLostInBoth() bool {
 	return !o.IsInaccessible() && o.isLostInCopy
 }

@@ -97,6 +97,7 @@ func NewRepairer(c RepairerConfig) *Repairer {
 		RepairerConfig: c, worker: worker.New("repairer", m, c.Deps), suspects: suspect.NewQueue(), lookUps: make(chan struct{}, 1),
 		reviews: map[string]review{}, attempts: map[string]int{},
 	}
+	// These fields of the embedded Cluster are set only for the leader's repairer, and not for commands.
 	r.omitsDroppedTables = true
 	r.listed = &r.list
 	r.lastTable = &atomic.Pointer[tableFiles]{}

@@ -156,7 +156,7 @@ func (r *Repairer) repair(ctx context.Context, f Finding) (obstacle string, _ er
 }
 
 // deleteIfDeleted undoes the repair of an object that is no longer needed, by deleting the object. A data object whose deletion is not yet
-// due is kept for the earlier restore points, and is deleted later by the file cleaner.
+// due is kept for the earlier restore points, and is deleted later by the file cleaner. A table file (file ID 0) is always deleted.
 func (r *Repairer) deleteIfDeleted(ctx context.Context, f Finding) error {
 	if f.FileID != 0 {
 		if mayBeDeleted, err := r.MayBeDeleted(ctx, f.ObjectKey); !mayBeDeleted || err != nil {
@@ -173,7 +173,7 @@ func (r *Repairer) deleteIfDeleted(ctx context.Context, f Finding) error {
 func (r *Repairer) recordRepair(f Finding) {
 	r.removeIntact(f.Need())
 	r.list.recordRepair(api.ObjectRepair{RepairedAt: r.worker.Clock.Now().UnixMilli(), Damage: f.Damage})
-	// After the repair of a table file, the next step calls OnTableFilesIntact.
+	// After the repair of a table file (file ID 0), the next step calls OnTableFilesIntact, so that the tables are checked again.
 	r.hasIntactTableFiles = r.hasIntactTableFiles || f.FileID == 0
 	if r.Status().CopyProblem != "" {
 		r.isCopyCheckDue = true // the repair suggests that the copy works again
@@ -183,7 +183,8 @@ func (r *Repairer) recordRepair(f Finding) {
 	r.OnRepair(f.Damage)
 }
 
-// removeIntact removes an intact object from the list, and reports whether the object was listed.
+// removeIntact removes an intact object from the list, and reports whether the object was listed. If the object is a listed table file
+// (file ID 0), the next step calls OnTableFilesIntact, so that the tables are checked again.
 func (r *Repairer) removeIntact(n walk.Need) bool {
 	wasListed := r.list.remove(n.Key)
 	r.hasIntactTableFiles = r.hasIntactTableFiles || (wasListed && n.FileID == 0)

@@ -67,7 +67,8 @@ func (s *Scrubber) Run(ctx context.Context) {
 	s.published.Store(nil)
 }
 
-// RunOnce immediately examines all listed objects again, for example after a manual repair.
+// RunOnce immediately examines the objects on the repairer's list again, for example after a manual repair. RunOnce does not scrub any
+// other object.
 func (s *Scrubber) RunOnce(ctx context.Context) (api.ScrubStatus, error) {
 	_, err := s.repairer.RunOnce(ctx)
 	return s.Status(), err
@@ -119,6 +120,7 @@ func (s *Scrubber) step(ctx context.Context) (wait time.Duration, err error) {
 func (s *Scrubber) endSlot(now time.Time) {
 	p := s.progress
 	p.Slot++
+	// Count from the previous due time instead of from now, so that a scrub that is behind catches up.
 	p.DueAt = p.DueAt.Add(s.slotLength)
 	p.After = ""
 	s.slot = nil

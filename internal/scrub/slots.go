@@ -37,6 +37,7 @@ const confirmationTime = 10 * time.Second
 func scheduleOf(period time.Duration) schedule {
 	round := period - min(period/4, confirmationTime)
 	slots := min(max(int64(round/minSlotLength), 1), maxSlots)
+	// Dividing by slots+1 reserves the length of one slot.
 	return schedule{slots, round / time.Duration(slots+1)}
 }
 
@@ -48,9 +49,11 @@ type slot struct {
 	weight int64
 }
 
+// weightOf returns the cost of reading an object, in bytes: the object's size plus the overhead of one request.
 func weightOf(n walk.Need) int64 { return n.Size + requestBytes }
 
-// timeFor returns the time allotted to reading an object, in proportion to the object's share of the slot's weight.
+// timeFor returns the time allotted to reading an object, in proportion to the object's share of the slot's weight. All objects together
+// get half of the slot's length, so a scrub that is behind can catch up at twice the average rate.
 func (s schedule) timeFor(n walk.Need, in *slot) time.Duration {
 	return time.Duration(float64(s.slotLength/2) * float64(weightOf(n)) / float64(in.weight))
 }

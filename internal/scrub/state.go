@@ -110,6 +110,7 @@ func (c *Cluster) stillNeeded(ctx context.Context, all []Finding) (needed []Find
 		return nil, err
 	}
 	for _, f := range all {
+		// A table file is needed if the table's current version lists the file. A data object is checked by its file ID instead.
 		_, isNeeded := files.Find(f.ObjectKey)
 		if f.FileID != 0 {
 			isNeeded, err = c.needsObject(ctx, f.FileID)
@@ -167,8 +168,8 @@ func (c *Cluster) findTableFile(ctx context.Context, key string) (_ walk.Need, i
 	return walk.Need{Key: key, Size: file.Size, Table: all[at]}, isNeeded, nil
 }
 
-// filesOf returns the keys and sizes of all files of the given tables. The result for a single table is cached in lastTable.
-// known is passed to walkTables.
+// filesOf returns the keys and sizes of all files of the given tables. The result for a single table is cached in lastTable. known holds
+// findings whose unreadable files walkTables does not download again.
 func (c *Cluster) filesOf(ctx context.Context, tables []*store.Table, known []Finding) (*walk.Listing, error) {
 	mayCache := c.lastTable != nil && len(tables) == 1
 	if mayCache {
@@ -185,8 +186,9 @@ func (c *Cluster) filesOf(ctx context.Context, tables []*store.Table, known []Fi
 	return files, err
 }
 
-// walkTables calls visit concurrently for each file of the given tables. isComplete is false if a metadata file, manifest list or
-// manifest cannot be read. A file that is unreadable according to the known findings or the leader's list is not downloaded again.
+// walkTables calls visit concurrently for each file of the given tables. isComplete is false if a metadata file, manifest list or manifest
+// cannot be read. A file that is unreadable according to the known findings or the leader's list is not downloaded again, because a
+// download that hangs takes over half a minute to diagnose.
 func (c *Cluster) walkTables(
 	ctx context.Context, tables []*store.Table, known []Finding, visit func(walk.Need),
 ) (isComplete bool, _ error) {
@@ -207,7 +209,7 @@ func (c *Cluster) walkTables(
 	return len(partial) == 0, cmp.Or(err, ctx.Err())
 }
 
-// rowsOf returns the rows that refer to a file.
+// rowsOf returns the rows that refer to a file, which give the partition, offsets and byte range of the records in the file's object.
 func (c *Cluster) rowsOf(ctx context.Context, fileID uint64) ([]ops.BatchInFile, error) {
 	found, err := c.Plane.FindBatchesInFile(ctx, &ops.FindBatchesInFileRequest{FileID: int64(fileID)})
 	if ops.HasCode(err, ops.UnknownOperation, ops.UnsupportedFeatureLevel) { // an older cluster cannot look up rows by file

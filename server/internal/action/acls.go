@@ -84,6 +84,7 @@ func createACLs(ctx context.Context, s *session, in *newACLs) (*plan, error) {
 		acladmin.GroupDenialWarnings(ctx, s.plane, acls), acladmin.DeniedAdministratorWarnings(ctx, s.plane, acls, nil),
 		acladmin.AccessOffWarnings(ctx, s.plane, acls)))
 	p.Question = "Create " + words.Counted(len(acls), "ACL") + "?"
+	// A deny ACL can take away access.
 	p.Destructive = in.Permission == ops.Deny
 	p.apply = func(ctx context.Context) (string, error) {
 		response, err := s.plane.CreateAcls(ctx, &ops.CreateAclsRequest{ACLs: acls})
@@ -123,7 +124,7 @@ func deleteACL(ctx context.Context, s *session, acl *ops.ACL) (*plan, error) {
 }
 
 // lockoutWarnings warns if a change could remove the caller's own permission to manage ACLs. permission selects the dangerous ACLs: Allow
-// when acls are about to be deleted, and Deny when acls are about to be created.
+// when acls are about to be deleted, and Deny when acls are about to be created. An administrator gets no warning.
 func (s *session) lockoutWarnings(ctx context.Context, acls []ops.ACL, permission string) []string {
 	caller := s.user.Principal()
 	affectsCaller := func(acl ops.ACL) bool {

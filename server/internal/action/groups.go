@@ -81,7 +81,8 @@ func resetGroup(ctx context.Context, s *session, in *groupReset) (*plan, error) 
 }
 
 // previewReset returns a plan whose preview shows each partition's committed offset and new offset. A reset counts as destructive unless
-// the reset creates the group.
+// the reset creates the group. The plan's facts include the committed offsets, so a commit after the preview makes the user confirm again.
+// The new offsets are not facts, because a position such as the end of a partition keeps moving.
 func previewReset(reset *kafkaclient.Reset) *plan {
 	p := &plan{facts: []any{reset.NewGroup}}
 	p.Question, p.Destructive = "Reset the offsets of "+reset.Scope()+"?", !reset.NewGroup

@@ -54,7 +54,8 @@ type plan struct {
 }
 
 // acceptConfirmation reports whether the plan may be applied: either the plan needs no confirmation, or the request's confirmation matches.
-// In the second case, acceptConfirmation copies the confirmed offsets into the plan.
+// In the second case, acceptConfirmation copies the confirmed offsets into the plan, so that a group reset commits the offsets that the
+// user saw, even if the partitions have grown since. Other actions have no offsets.
 func (p *plan) acceptConfirmation(r *Request) bool {
 	if r.Confirmation == nil {
 		return p.Question == "" && len(p.Warnings) == 0

@@ -199,6 +199,7 @@ func (s *session) run(ctx context.Context, k kind, request *Request) (*Response,
 	if err != nil {
 		return nil, refusal(err)
 	}
+	// Wait until this node's state includes the change, so that the web UI's next read shows the change.
 	s.config.CatchUp(ctx)
 	return &Response{Done: done}, nil
 }

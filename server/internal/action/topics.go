@@ -97,6 +97,7 @@ func alterTopic(ctx context.Context, s *session, in *topicChange) (*plan, error)
 	if err != nil {
 		return nil, err
 	}
+	// An unset key returns to the default that the topic was created with, which may differ from the nodes' current default.
 	topicadmin.RestoreDefaults(&t.TopicInfo, config, in.Unset)
 	change := ops.CreateTopic{TopicID: t.TopicID, TopicName: t.TopicName, NumPartitions: in.Partitions, Config: config}
 	if err := checkChange(t, change); err != nil {
@@ -135,6 +136,7 @@ func checkChange(t *ops.DescribeTopicResponse, change ops.CreateTopic) error {
 	case partitions <= len(t.Logs) && len(change.Config) == 0:
 		return errors.New("there is nothing to change: set or remove a config key, or add partitions")
 	}
+	// CheckSchemasTopic rejects a cleanup policy that would let retention delete the schema registry's records.
 	return cmp.Or(validate(change), topicadmin.CheckSchemasTopic(&t.TopicInfo, change))
 }
 

@@ -76,7 +76,8 @@ func removeTornLine(out *os.File, written []byte) int {
 	return torn
 }
 
-// endsInsideLine reports whether the file ends with a partial line, as can happen after a crash.
+// endsInsideLine reports whether the file ends with a partial line, as can happen after a crash. Log.Start then writes a newline first, so
+// that the first new event is not appended to the partial line.
 func (f *file) endsInsideLine() bool {
 	in, err := os.Open(f.path)
 	if err != nil {

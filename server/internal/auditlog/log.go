@@ -143,6 +143,7 @@ func (l *Log) endInterval() {
 	if l.hasCapacity() && l.unreported.Load() > 0 {
 		l.write(gapOf(int(l.unreported.Swap(0))))
 	}
+	// Retry the notice about lines that the output itself has lost (reportGap), which would otherwise wait for the next event.
 	l.out.Report()
 }
 
@@ -150,7 +151,8 @@ func (l *Log) write(entry line) { _, _ = l.out.Write(entry.encode(l.process, tim
 
 func (l *Log) hasCapacity() bool { return l.out.Buffered() < bufferBytes/2 }
 
-// writeIfCapacity writes a line unless the buffer is at least half full, in which case the line's events are counted as dropped.
+// writeIfCapacity writes a line unless the buffer is at least half full, in which case the line's events are counted as dropped. The second
+// half of the buffer is reserved for successful changes.
 func (l *Log) writeIfCapacity(entry line) {
 	if l.hasCapacity() {
 		l.write(entry)
@@ -167,6 +169,7 @@ func (l *Log) reportGap(to io.Writer, lost int) error {
 	return err
 }
 
+// gapOf returns the line that reports how many events are missing from the log because the output was blocked or failing.
 func gapOf(lost int) line {
 	return line{Event: eventDropped, Count: lost, Outcome: "the output was blocked or has failed"}
 }

@@ -86,6 +86,7 @@ func (a *AWS) connect(ctx context.Context) (*sdk.Client, error) {
 			return nil, credentialsError(err)
 		}
 		client = sdk.NewFromConfig(loaded, func(o *sdk.Options) {
+			// A Catalog must not retry. The publisher does, and tracks each failed request that may still take effect.
 			o.Retryer = aws.NopRetryer{}
 			if a.settings.Endpoint != "" {
 				o.BaseEndpoint = &a.settings.Endpoint

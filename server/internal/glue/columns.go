@@ -50,7 +50,7 @@ func (t *icebergType) UnmarshalJSON(text []byte) error {
 
 var hiveNames = map[string]string{"long": "bigint", "timestamptz": "timestamp"}
 
-// hiveType returns the type in Hive's syntax.
+// hiveType returns the type in Hive's syntax, which Glue uses for columns. For example, a list of longs is array<bigint>.
 func (t *icebergType) hiveType() string {
 	switch {
 	case t.Element != nil:

@@ -80,8 +80,9 @@ func (s *situation) decideOnEntry() action {
 	return update
 }
 
-// isCurrent reports whether the entry needs no update. The stamp must also have this cluster's epoch: after a restore, writing the new
-// epoch fences the earlier cluster even if the pointer is unchanged.
+// isCurrent reports whether the entry needs no update: the entry points to the table's current metadata file, no other writer has changed
+// the pointer or the table type, and the columns are not marked as outdated. written is the entry's stamp. The stamp must also have this
+// cluster's epoch: after a restore, writing the new epoch fences the earlier cluster even if the pointer is unchanged.
 func (s *situation) isCurrent(written stamp) bool {
 	hasPointer := s.entry.Pointer() == s.wanted.pointer() && !s.entry.wasMoved()
 	isOwnStamp := written.epoch == s.epoch && written.cluster == s.id
@@ -94,6 +95,7 @@ func (s *situation) pointsToFilesOf(t *table) bool {
 	return s.entry != nil && strings.Contains(s.entry.Pointer(), "/"+t.Folder+"/")
 }
 
+// newStamp returns the stamp for publishing the table s.wanted from the state that was last read.
 func (s *situation) newStamp() stamp {
 	return stamp{table: s.wanted.id, owner: s.owner, cluster: s.id, position: s.position, pointer: s.wanted.pointer()}
 }

@@ -52,12 +52,14 @@ func (e *rejection) Error() string { return e.message }
 
 func (e *rejection) Unwrap() error { return ErrUnavailable }
 
-// mayHaveTakenEffect reports whether a failed request may have changed Glue, or may still do so.
+// mayHaveTakenEffect reports whether a failed request may have changed Glue, or may still do so. A timeout is such a failure, whereas a
+// refused connection or rejected credentials are not.
 func mayHaveTakenEffect(err error) bool {
 	_, isRejected := errors.AsType[*rejection](err)
 	return errors.Is(err, ErrUnavailable) && !isRejected
 }
 
+// isOutage reports whether Glue is unavailable or throttles requests, so that the requests for other names would probably fail too.
 func isOutage(err error) bool { return errors.Is(err, ErrUnavailable) || errors.Is(err, ErrThrottled) }
 
 // Target identifies a database in Glue. The zero value means that the node has no Glue settings.

@@ -75,6 +75,8 @@ func (p *Publisher) reportPostponed(ctx context.Context, c *cluster) error {
 	return nil
 }
 
+// errPostponed returns the error that explains why a job cannot remove its entry yet. A CreateTable that arrived after the removal would
+// bring the entry back.
 func (p *Publisher) errPostponed(j *job) error {
 	return fmt.Errorf("an unconfirmed request to create the Glue table %s.%s may still arrive; the leader removes that table within %v",
 		p.Target.Database, j.name, lateRequestDelay)
@@ -153,6 +155,7 @@ func (t *term) noteJob(r *reconciler, err error) (next retry, stopsCycle bool) {
 		next.outages++
 	}
 	failsAlone := next.outages >= loneOutages
+	// worker.Unavailable means that cpnode's own control plane cannot respond, whereas isOutage concerns Glue.
 	stopsCycle = isSuperseded || worker.Unavailable(err) || (isOutage(err) && !failsAlone)
 	// The worker backs off after a stopped cycle, so also delaying the job would only keep Glue out of date for longer. A stray is always
 	// delayed, because no other job runs while a stray is selected.

@@ -99,7 +99,9 @@ func compareRank(a, b *job) int {
 	return cmp.Compare(rank(a), rank(b))
 }
 
-// isDue reports whether a table's record shows that Glue is out of date.
+// isDue reports whether a table's record shows that Glue is out of date. The table may be new, may have to release its name, or may have a
+// version other than the published version. A table is also due if the record's problem must be set or cleared, or if the record is from
+// before a restore (another epoch).
 func (c *cluster) isDue(t *table) bool {
 	if !t.hasRecord() {
 		return t.belongsInGlue()
@@ -122,6 +124,7 @@ func (c *cluster) holdBack(t *table) (_ store.TableGlue, isHeld bool) {
 	switch {
 	case t.hasRecord() && t.recordedTarget() != c.target:
 		return c.recordForOtherTarget(t), true
+	// This leader has no Glue settings, and the table was not published with any.
 	case c.target == Target{}:
 		return t.Glue, true
 	case t.belongsInGlue() && !c.stores(t.Location):

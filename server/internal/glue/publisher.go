@@ -117,6 +117,7 @@ func (t *term) addFindings(c *cluster) {
 // log entry per table.
 func (t *term) noteListing(err error) {
 	if t.listFailure == nil {
+		// This delay covers the pause before the next listing, and the timeout of that listing's first request.
 		t.reportListingAt = time.Now().Add(lateRequestDelay + requestTimeout)
 	}
 	t.listFailure = err
@@ -228,6 +229,7 @@ func (p *Publisher) cycle(ctx context.Context, totals *Totals) error {
 		err = p.exposeRegistered(ctx, c, tables)
 	}
 	if err == nil {
+		// Plan again, because the listing may have found suspects and registrations.
 		err = p.runJobs(ctx, c, newPlan(c, tables, p.term.listing.suspects).jobs, totals)
 	}
 	return p.noteOutcome(ctx, err, totals)
@@ -297,6 +299,7 @@ func (p *Publisher) noteOutcome(ctx context.Context, failure error, totals *Tota
 	if failure == nil || totals.Changed > 0 {
 		p.term.downSince = time.Time{}
 	}
+	// worker.Unavailable means that cpnode's own control plane cannot respond, so no problem could be recorded.
 	if failure == nil || ctx.Err() != nil || worker.Unavailable(failure) {
 		return failure
 	}
@@ -322,6 +325,7 @@ func (p *Publisher) noteOutcome(ctx context.Context, failure error, totals *Tota
 func (p *Publisher) reportFailure(ctx context.Context, c *cluster, tables []*table, failure error) error {
 	for _, t := range tables {
 		record := c.recordOf(t)
+		// With 0, the state keeps the stored time since which Glue is behind, or uses the current time if there is none.
 		record.BehindSince = 0
 		if err := p.recordProblem(ctx, t, record, failure.Error()); err != nil {
 			return err
@@ -330,7 +334,8 @@ func (p *Publisher) reportFailure(ctx context.Context, c *cluster, tables []*tab
 	return nil
 }
 
-// recordProblem stores record with the given problem, unless the table's problem and its Exposed flag are both unchanged.
+// recordProblem stores record with the given problem, unless the table's problem and its Exposed flag are both unchanged. A failure that
+// repeats in every cycle therefore causes only one Raft log entry.
 func (p *Publisher) recordProblem(ctx context.Context, t *table, record store.TableGlue, problem string) error {
 	record.Problem = truncate(problem, maxProblemBytes)
 	if record.Problem == t.Glue.Problem && record.Exposed == t.Glue.Exposed {
@@ -339,6 +344,7 @@ func (p *Publisher) recordProblem(ctx context.Context, t *table, record store.Ta
 	return p.record(ctx, t.id, record)
 }
 
+// record replaces a table's record in the state, through the Raft log. An empty record removes the table's record.
 func (p *Publisher) record(ctx context.Context, id store.TableID, record store.TableGlue) error {
 	return p.Propose(ctx, &ops.RecordTableGlue{TableID: id, Glue: record})
 }

@@ -165,8 +165,9 @@ func (r *reconciler) perform(ctx context.Context, next action) (isDone bool, _ e
 	return true, r.publish(ctx)
 }
 
-// yieldTo returns the error for an entry that was written from a later state. Only a stamp with a later epoch and the same owner stops all
-// publishing. Any other stamp affects one table.
+// yieldTo returns the error for an entry that was written from a later state, and that this cluster therefore must not change. A stamp with
+// a later epoch and the same owner comes from a successor, and yields a successorError, which stops all publishing. Any other stamp affects
+// one table.
 func (r *reconciler) yieldTo(written stamp) error {
 	if written.epoch > r.epoch && written.owner == r.owner {
 		return &successorError{written.cluster}
@@ -239,7 +240,7 @@ func (r *reconciler) publish(ctx context.Context) error {
 }
 
 // addColumns sets the entry's columns from the table's metadata file. If the file cannot be read, an existing entry keeps its old columns,
-// so that the pointer update is not delayed.
+// so that the pointer update is not delayed. A new entry has no old columns, so an unreadable file makes the creation fail.
 func (r *reconciler) addColumns(ctx context.Context, next *Entry) error {
 	ctx, cancel := context.WithTimeout(ctx, metadataTimeout)
 	defer cancel()

@@ -15,9 +15,11 @@ type table struct {
 	store.Table
 }
 
+// pointer returns the URL of the table's current metadata file, which the table's entry should have.
 func (t *table) pointer() string { return t.Location + "/" + t.Metadata }
 
-// belongsInGlue reports whether the table should have an entry.
+// belongsInGlue reports whether the table should have an entry: the table is not dropped (PurgeAt), has a committed version, and has not
+// opted out with table.glue.enable.
 func (t *table) belongsInGlue() bool {
 	return t.PurgeAt == 0 && t.Version > 0 && topicconfig.TableGlueEnable.Of(t.Config)
 }
@@ -112,6 +114,7 @@ func (c *cluster) stores(url string) bool {
 }
 
 // created reports whether this cluster, an ancestor or a successor wrote a stamp. isKnown means that the stamp's table exists in the state.
+// Any one of three matches is enough: the table's ID, the cluster's ID, or the owner, which a restore that takes over the prefix inherits.
 func (c *cluster) created(s stamp, isKnown bool) bool {
 	return isKnown || s.cluster == c.id || s.owner == c.owner
 }

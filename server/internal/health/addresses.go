@@ -48,6 +48,7 @@ func (c *addressCheck) recentDial() *dialOutcome {
 func (w *Watcher) reportAddresses(broker Broker) (reports []api.AddressReport) {
 	for _, c := range w.addresses {
 		dial := c.recentDial()
+		// LeadsHere means that the address leads to this process, as a recent dial has shown.
 		report := api.AddressReport{Listener: c.Listener, LeadsHere: dial != nil && dial.err == nil}
 		report.HasClients, report.ReferredTo = broker.ListenerUse(c.Listener)
 		if c.problem != "" && (report.HasClients || report.LeadsHere) {

@@ -62,6 +62,8 @@ func (w *Watcher) examine() *examination {
 	failsOver := (w.StoreFailover || e.Isolated) && !isStale
 	doubtsStore := failsOver && e.Doubts()
 	failsStore := failsOver && e.Fails()
+	// Only a broker in service or a leader has work to hand over. A doubt about the store is enough to request a handover, whereas the
+	// store makes the broker unhealthy (Sick) only once the probe has failed.
 	if serves || e.leads {
 		e.handsOver = staleForLong || doubtsStore
 	}
@@ -78,7 +80,8 @@ func (w *Watcher) examine() *examination {
 	return e
 }
 
-// forwardUnreadable notifies the store's probe if the broker has read missing or corrupt records since the last check.
+// forwardUnreadable notifies the store's probe if the broker has read missing or corrupt records since the last check. The probe then tests
+// whether this process's path to the store is the cause, rather than the objects.
 func (w *Watcher) forwardUnreadable(broker Broker) {
 	if broker != nil && broker.DamagedReads() > w.damagedReads {
 		w.damagedReads = broker.DamagedReads()

@@ -130,13 +130,15 @@ func (w *Watcher) Withdrawn() error {
 }
 
 // HasStandby reports whether, according to the leader's last response, an unhealthy broker would return to service if no other broker were
-// left.
+// left. If so, the last broker in service directs its clients to that standby when shutting down.
 func (w *Watcher) HasStandby() bool { return w.hasStandby.Load() }
 
-// WasHeard reports whether a leader has accepted a report from this process.
+// WasHeard reports whether a leader has accepted a report from this process. Until then, the leader has not compared the settings in the
+// report, such as table.store.url, with the settings of other processes.
 func (w *Watcher) WasHeard() bool { return w.wasHeard.Load() }
 
-// Converts reports whether a broker converts its share of the tables, according to the leader's last response.
+// Converts reports whether a broker converts its share of the topics to Iceberg tables, according to the leader's last response. Before the
+// first response, the result is true for every broker.
 func (w *Watcher) Converts(broker string) bool {
 	names := w.nonConverters.Load()
 	return names == nil || !slices.Contains(*names, broker)
@@ -165,9 +167,11 @@ func (w *Watcher) move(ctx context.Context, e *examination, verdict *outlier.Ver
 		w.withdrawn.Store(nil)
 		return
 	}
+	// Keep the reported reason for the withdrawal up to date.
 	if w.standing.State.IsOut() && e.worst.isDisabling() {
 		w.withdrawn.Store(&e.worst)
 	}
+	// Next makes at most one transition, so repeat until the state is stable, or the broker must withdraw or rejoin.
 	for {
 		from := w.standing.State
 		// A broker in the state Leaving is not ready to withdraw while share group members hold record locks on the broker.

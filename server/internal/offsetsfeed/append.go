@@ -115,6 +115,7 @@ func (s *session) appendObject(ctx context.Context, topic *feedTopic, o *object)
 // commit stores and commits an object. Small amounts go inline, so that a small cluster does not pay for a PUT every second. If the inline
 // commit is rejected, the object is uploaded instead.
 func (s *session) commit(ctx context.Context, topic *feedTopic, o *object) (*ops.CommitFileResponse, error) {
+	// Only commits with the uploader ID OffsetsFeedUploader may append to the topic.
 	request := ops.CommitFileRequest{
 		Format: 1, UploaderBrokerID: ops.OffsetsFeedUploader, FileSize: int64(len(o.content)), Batches: o.batches,
 	}

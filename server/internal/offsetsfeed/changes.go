@@ -227,7 +227,8 @@ func (c *changes) track(name string, id uint64) *trackedGroup {
 	return g
 }
 
-// forget removes a group that is no longer in the state, and reports whether __consumer_offsets has had a record for the group.
+// forget removes a group that is no longer in the state, and reports whether __consumer_offsets has had a record for the group. Only such a
+// group needs tombstones.
 func (c *changes) forget(name string) (hadRecord bool) {
 	g := c.groups[name]
 	if g == nil {

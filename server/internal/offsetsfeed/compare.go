@@ -112,6 +112,7 @@ func (c *comparison) compareOffsets(tx *store.ReadTx, name string) (done bool, _
 		if err != nil || !topic.live {
 			return true, err
 		}
+		// This is the committed offset, unless a migration of the topic has lowered the offset.
 		offset, err := ops.ReadableOffset(tx, k, row)
 		c.value = appendOffsetValue(c.value[:0], offset, row)
 		c.show(record{key{name, partitionName{topic.name, k.Partition}}, c.value})
@@ -120,7 +121,9 @@ func (c *comparison) compareOffsets(tx *store.ReadTx, name string) (done bool, _
 	return done && err == nil, err
 }
 
-// show handles a record derived from the state. If the topic does not have that value yet, a copy of the record is queued.
+// show makes sure that the topic will contain r, a record derived from the state. If the topic does not have that value yet, a copy of the
+// record is queued for appending. show also marks the key as found in the state, so that removeUnconfirmedOffsets writes no tombstone for
+// the key.
 func (c *comparison) show(r record) {
 	c.current.hadRecord = true
 	if !c.contents.confirm(r) {

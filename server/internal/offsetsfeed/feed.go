@@ -202,6 +202,7 @@ func (s *session) cycle(ctx context.Context, topic *feedTopic) (err error) {
 	if err := s.replay(ctx, topic); err != nil {
 		return err
 	}
+	// A new round makes all keys unconfirmed. An offset of a compared group that stays unconfirmed gets a tombstone.
 	s.contents.round++
 	groups, err := s.changes.take(s.config.State, &s.contents)
 	if err != nil {

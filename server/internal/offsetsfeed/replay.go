@@ -36,6 +36,7 @@ func (s *session) replay(ctx context.Context, topic *feedTopic) error {
 		if err != nil || len(rows) == 0 {
 			return err
 		}
+		// The replayed records may have outdated values for any group, so this cycle must compare all groups.
 		s.changes.markAllDue()
 		if err := s.load(ctx, rows); err != nil {
 			return err

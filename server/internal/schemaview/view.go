@@ -62,6 +62,7 @@ func (v *View) IsOwn() bool { return v.guard == nil }
 // ClientFor returns a registry client for a user, and an error if the user may not see the subject. The caller does not close the client.
 func (v *View) ClientFor(by *access.Identity, subject string) (*serde.Client, error) {
 	if v.hides(by, subject) {
+		// AuthorizeRequest supplies the error for the missing permission.
 		return v.clientFor(by), v.guard.AuthorizeRequest(by, access.Describe.Subject(subject), "ui-schemas")
 	}
 	return v.clientFor(by), nil

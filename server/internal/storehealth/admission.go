@@ -75,7 +75,8 @@ type survey struct {
 	failure       error // the error of a request to the store
 }
 
-// vouches reports whether a node is itself admitted, which shows that the node's store is the cluster's store.
+// vouches reports whether a node reports its marker's token as confirmed, which shows that the node's store is the cluster's store. A node
+// does so only if the node is itself admitted, its store agrees with its state, and the node is not isolated.
 func vouches(node raftnode.MemberStore) bool { return node.Token != "" && !node.Mismatch }
 
 // decide returns the node's next admission state, following the table in DESIGN.md. s.sharing lists the nodes whose markers were found in
@@ -102,6 +103,7 @@ func (s *survey) decide(current admission, mayWait bool) (next admission, isCert
 	isMajority := 2*(len(s.sharing)+1) > s.nodes
 	switch {
 	case s.hasClaim || isMajority || s.cannotCompare:
+		// The result is uncertain while markers are pending, because a node that vouches for another store may still report.
 		return admission{state: admitted}, s.pending == 0
 	case current.state == admitted || current.state == rejected:
 		return current, true
@@ -158,6 +160,7 @@ func (a *nodeAdmission) knowsMembers() bool {
 	return a.node.LeaderID() != "" && len(a.node.Status().Peers) > 0
 }
 
+// isFinal reports whether the surveys can end: the node is admitted, and Confirm has recorded that the store agrees with the node's state.
 func (a *nodeAdmission) isFinal() bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -191,6 +194,7 @@ func (a *nodeAdmission) publish(current admission, found *survey) {
 // or reported neither a marker nor a problem.
 func (a *nodeAdmission) survey(ctx context.Context) *survey {
 	timeout := surveyTimeout
+	// After admission's first result, the Kafka listener no longer waits for the survey.
 	if a.Compared() { // uploads may wait for this survey, so it must also succeed on a slow store
 		timeout += storeprobe.RequestTimeout
 	}
@@ -249,6 +253,7 @@ func (a *nodeAdmission) lookForMarker(ctx context.Context, s *survey, other raft
 	}
 }
 
+// tokenOf returns the token of a node's marker, whether or not the node vouches for its store, or "" if the node has no marker.
 func tokenOf(r raftnode.StoreReport) string { return cmp.Or(r.Token, r.UnconfirmedToken) }
 
 // IsWriteOnly reports whether a read was denied by a store that had accepted the node's marker. Waiting would not help in that case, so the

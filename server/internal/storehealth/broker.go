@@ -65,7 +65,8 @@ func NewBrokerStore(cluster Cluster, nodes StatusReader, config Config) *BrokerS
 	return b
 }
 
-// Lineage implements Member. Until the cluster is known, the returned lineage forbids writes.
+// Lineage implements Member. Until the cluster is known, the returned lineage forbids writes: Monitor.mayWrite is false in the state
+// ArchiveRestored, in which the prefix's owner is unknown.
 func (b *BrokerStore) Lineage() store.Lineage {
 	if b.cluster.ClusterID() == "" {
 		return store.Lineage{Archive: store.ArchiveRestored}

@@ -28,9 +28,10 @@ type listings struct {
 	currentUntil, laggingUntil time.Time
 }
 
-// isInBucket reports whether a readable object is in the node's own bucket, and not read through from a replica, as MinIO allows. The
-// result is false only if the object is not listed although a newer object from this node is listed, which shows that listings are current
-// (see test). If listings lag or are denied, the successful read is the only evidence, and the result is true.
+// isInBucket reports whether an object that this node can read is stored in the node's own bucket. MinIO can serve a missing object from a
+// replica, but does not list such an object, so a listing is the evidence. An unlisted object may also just be new, if the store's listings
+// lag. So the result is false only if listings are known to be current, which the method l.test checks by uploading and listing a newer
+// object. If listings lag or are denied, the successful read is the only evidence, and the result is true.
 func (l *listings) isInBucket(ctx context.Context, key string) (bool, error) {
 	l.mu.Lock()
 	areCurrent := time.Now().Before(l.currentUntil)
@@ -53,7 +54,7 @@ func (l *listings) isInBucket(ctx context.Context, key string) (bool, error) {
 }
 
 // test determines whether the store's listings are current, by uploading an object and checking that the object is listed immediately. The
-// result is cached.
+// result is cached. A node that may not write cannot run the test, and treats listings as lagging.
 func (l *listings) test(ctx context.Context) (areCurrent bool, _ error) {
 	if !l.prober.mayWrite() {
 		return false, nil

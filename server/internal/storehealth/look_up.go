@@ -134,7 +134,8 @@ func (l *LookUps) chooseWitness(key string, results []lookUpResult) (witness str
 	return witness
 }
 
-// isMissedBy has the witness list the object, and reports whether the object was missing. A failed look-up yields false.
+// isMissedBy has the witness list the object, and reports whether the object was missing. A failed look-up yields false. The request goes
+// to all nodes, but only the witness performs the look-up, so isMissedBy waits only until the witness has responded.
 func (l *LookUps) isMissedBy(ctx context.Context, witness string, r *api.LookUpObjectRequest) bool {
 	ctx, cancel := context.WithTimeout(ctx, outlier.Limit)
 	defer cancel()

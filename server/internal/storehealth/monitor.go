@@ -139,7 +139,8 @@ func (m *Monitor) Run(ctx context.Context) {
 // after admission.
 func (m *Monitor) Confirm() { m.update(func() { m.confirmed = true }) }
 
-// mayWrite reports whether the cluster is known to own its prefix, so that the process may write to the store.
+// mayWrite reports whether the process may write to the store. The result is false in a cluster that is read-only or has ended, because
+// another cluster owns the prefix, and in a restored cluster that has not yet looked up the prefix's owner.
 func (m *Monitor) mayWrite() bool {
 	lineage := m.member.Lineage()
 	return lineage.Archive != store.ArchiveRestored && ops.NotOwner(lineage) == nil
@@ -192,7 +193,7 @@ func (m *Monitor) checkAdmitted() error {
 	return nil
 }
 
-// CheckShared returns an error while this process's uploads do not reach the nodes' bucket.
+// CheckShared returns an error while the process is isolated, which means that the process's uploads do not reach the nodes' bucket.
 func (m *Monitor) CheckShared() error { return m.path.sharing.check() }
 
 // HasWorked reports whether the store has worked at any time since startup.

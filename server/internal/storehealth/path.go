@@ -77,7 +77,8 @@ func (p *Path) Ask(small, large bool) {
 	p.askedLarge = large
 }
 
-// NoteDamage records that a fetch found records missing or corrupt.
+// NoteDamage records that a fetch found records missing or corrupt. This triggers probe rounds, which show whether this process's path to
+// the store is the cause.
 func (p *Path) NoteDamage() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -128,6 +129,7 @@ func (p *Path) evidence() outlier.Evidence {
 		age := time.Since(r.began)
 		result := r.tally.Result()
 		e.Rounds = append(e.Rounds, outlier.Round{AgeMs: age.Milliseconds(), Large: r.large, Result: result})
+		// The rounds are ordered newest first, so Stuck extends back to the first round in the current streak of failed large rounds.
 		if r.large && result != outlier.Pending {
 			suspectsPath = suspectsPath && result == outlier.Failed
 			if suspectsPath {
@@ -218,6 +220,7 @@ func (p *Path) newSmallRound(e outlier.Evidence) *round {
 	}
 	r := p.newRound(false)
 	if isolation != nil {
+		// A round without keys sends no request.
 		r.keys = nil
 		r.tally.Failed = r.tally.Attempts
 		r.problem = isolation.Error()

@@ -116,6 +116,7 @@ func (p *prober) verify(ctx context.Context, key string, size int64) error {
 	const limit = 2 * outlier.Limit
 	ctx = storestall.Track(ctx)
 	err := storeprobe.Verify(ctx, p.objects, key, size, limit)
+	// Within reports whether the store's client has abandoned an attempt of this request for making no progress.
 	if objectstore.CauseOf(err) == objectstore.CauseTimeout && !storestall.Within(ctx, limit) {
 		return nil // the long duration marks the round as impaired
 	}
@@ -170,7 +171,8 @@ func (p *prober) nextReadBackKey() string {
 	return fmt.Sprintf("%sread-back-%d", p.prefix, p.readBacks.Add(1)%(keySets*outlier.Attempts))
 }
 
-// checkReadBack returns nil if this process can read back a newly uploaded object.
+// checkReadBack returns nil if this process can read back a newly uploaded object. A node runs this check before reporting another
+// process's test object as missing, to rule out that the node's own store hides all new objects.
 func (p *prober) checkReadBack(ctx context.Context) error {
 	key := p.nextReadBackKey()
 	if p.mayWrite() {

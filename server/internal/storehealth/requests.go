@@ -94,6 +94,7 @@ func (r *requests) stuck() time.Duration {
 	return max(r.put.transfers.stuck(), r.get.transfers.stuck())
 }
 
+// forgetTransfers stops counting the current uploads and downloads as stuck, after a large round has shown that large transfers work.
 func (r *requests) forgetTransfers() {
 	r.put.transfers.forget()
 	r.get.transfers.forget()
@@ -129,6 +130,8 @@ type transfers struct {
 	failedAt  time.Time // when a pending transfer last failed, or was canceled for being slow
 }
 
+// isWatched reports whether a transfer of this size can count as stuck. The small rounds already cover smaller objects, and larger objects
+// take long even on a healthy link.
 func isWatched(size int64) bool { return size > smallBytes && size <= maxWatchedBytes }
 
 // begin records the start of a real upload or download. Small and very large transfers are ignored. t.since is the time from which
@@ -164,8 +167,12 @@ func (t *transfers) end(size int64, arrived, hadTrouble bool) {
 	}
 }
 
+// forget clears the record of pending transfers, so that none counts as stuck. The count of running transfers is kept, because end will
+// still be called for each.
 func (t *transfers) forget() { *t = transfers{running: t.running} }
 
+// isPending reports whether the wait that began at t.since continues: no large enough transfer has succeeded since then, and a transfer is
+// still running or has recently failed. An idle process therefore does not stay stuck.
 func (t *transfers) isPending() bool {
 	isCurrent := t.running > 0 || time.Since(t.failedAt) < degradedFor
 	return isCurrent && !t.since.IsZero()

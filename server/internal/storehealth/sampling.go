@@ -25,7 +25,8 @@ const (
 	maxSamplePause    = max(nodeSamplePause, brokerSamplePause)
 )
 
-// offerSample makes an upload the next sample, except that an archive object never displaces a data object. The caller holds p.mu.
+// offerSample makes an upload the next sample, except that an archive object never displaces a data object, because the archiver can
+// replace a missing object of the archive. The caller holds p.mu.
 func (p *Path) offerSample(key string) {
 	if ops.IsBrokerKey(key) || !ops.IsBrokerKey(p.nextSample) {
 		p.nextSample = key
@@ -33,7 +34,8 @@ func (p *Path) offerSample(key string) {
 	wake.One(p.uploaded)
 }
 
-// isSampling reports whether key is this process's latest sample.
+// isSampling reports whether key is this process's latest sample. A node recognizes the look-up of its own upload in this way, and is then
+// not chosen as the witness.
 func (p *Path) isSampling(key string) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -83,7 +85,8 @@ func (p *Path) lookUpSample(ctx context.Context, key string) {
 	}
 }
 
-// hasDropped reports whether an uploaded object is missing from the process's own store.
+// hasDropped reports whether an uploaded object is missing from the process's own store. In that case, the path to the store may be
+// acknowledging uploads but dropping the objects.
 func (p *Path) hasDropped(ctx context.Context, key string) bool {
 	ctx, cancel := context.WithTimeout(ctx, storeprobe.RequestTimeout)
 	defer cancel()

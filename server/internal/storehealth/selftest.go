@@ -128,6 +128,7 @@ func (m *Monitor) testGet(ctx context.Context) (problem string) {
 
 // countOutcome records the outcome of one of the process's own requests. A failure triggers a self-test.
 func (m *Monitor) countOutcome(ctx context.Context, kind objectstore.Request, err error) {
+	// A missing or too short object is a problem of that object, and the store itself has responded.
 	hasFailed := err != nil && !errors.Is(err, objectstore.ErrNotFound) && !errors.Is(err, objectstore.ErrShort)
 	if hasFailed && errors.Is(ctx.Err(), context.Canceled) { // the loser of a hedged request, or a node that is stopping
 		return

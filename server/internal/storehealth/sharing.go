@@ -117,12 +117,14 @@ func (s *sharing) test(ctx context.Context) (response *api.LookUpObjectResponse)
 	}
 }
 
+// write uploads the sharing test's object with the given content, and reports success.
 func (s *sharing) write(ctx context.Context, content string) bool {
 	ctx, cancel := context.WithTimeout(ctx, outlier.Limit)
 	defer cancel()
 	return s.objects.Put(ctx, s.key, strings.NewReader(content), int64(len(content))) == nil
 }
 
+// canRead reports whether this process can read the sharing test's object with the given content. A node's miss proves nothing otherwise.
 func (s *sharing) canRead(ctx context.Context, content string) bool {
 	ctx, cancel := context.WithTimeout(ctx, outlier.Limit)
 	defer cancel()

@@ -189,6 +189,7 @@ func (a *uploadAudit) lookUpSuspects(ctx context.Context, isSearch bool) {
 		if ctx.Err() != nil || found == foundInARow {
 			return
 		}
+		// A search skips the suspects, and a periodic pass skips all other uploads.
 		if isSearch == (u.state == suspect) { // the commit of a suspect may be in flight during a search
 			continue
 		}
@@ -230,6 +231,7 @@ func (a *uploadAudit) strand(u *upload) {
 	}
 }
 
+// dropResolved removes the forgotten and the stranded uploads from a.uploads. Stranded uploads are tracked in a.stranded instead.
 func (a *uploadAudit) dropResolved() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -253,6 +255,8 @@ func (a *uploadAudit) recheckStranded(ctx context.Context) {
 	a.stranded = slices.Concat(rest, stillMissing)
 }
 
+// isFound reports whether a majority of the nodes has the object in their buckets. CheckClaim makes each node confirm its read with a
+// listing, because a read may be served from a replica. A failed look-up yields false.
 func (a *uploadAudit) isFound(ctx context.Context, key string) bool {
 	return lookUp(ctx, a.plane, &api.LookUpObjectRequest{ObjectKey: key, CheckClaim: true}).Found
 }

@@ -128,8 +128,8 @@ func (w *writer) firstRestorable(index uint64) uint64 {
 	return 0
 }
 
-// removeObsolete deletes the bases and segments below a committed floor. Once per term, removeObsolete also deletes the archives of earlier
-// owners that have ended.
+// removeObsolete deletes the bases and segments that no restore to a committed floor, or to a later index, needs. Once per term,
+// removeObsolete also deletes the archives of earlier owners that have ended.
 func (w *writer) removeObsolete(ctx context.Context, floor uint64) error {
 	if err := w.bucket.Delete(ctx, w.catalog.DropBelow(floor)...); err != nil || w.removedEnded {
 		return err

@@ -120,7 +120,7 @@ func describedSet(s partition.Set) (a kmsg.Assignment) {
 }
 
 // CheckFetches returns an error code for each group of an OffsetFetch, which is 0 if this broker coordinates the group. If a request names
-// a member of a consumer-type group, the request must also carry the member's current epoch.
+// a member of a group that uses the consumer or the streams protocol, the request must also carry the member's current epoch.
 func (c *Coordinator) CheckFetches(ctx context.Context, groups []*kmsg.OffsetFetchRequestGroup) []int16 {
 	ids := make([]string, len(groups))
 	byID := make(map[string]*kmsg.OffsetFetchRequestGroup, len(groups))

@@ -25,6 +25,10 @@ import (
 //go:embed sink
 var sinkSources embed.FS
 
+// sinkConnectVersion is the newest release of Kafka Connect on which Iceberg's sink starts. The sink of Iceberg 1.12 uses the class
+// AppInfoParser, which Kafka 4.4 has moved to another package.
+const sinkConnectVersion = "4.3.2"
+
 // connectWorker is a standalone worker of Kafka Connect that has Iceberg's sink, and reads orders.
 type connectWorker struct {
 	url  string // of its REST API
@@ -96,7 +100,7 @@ func formatProperties(properties map[string]string, separator string) string {
 
 // buildSink has Maven fetch the sink's jars, compiles the converter, and returns the worker's class path.
 func (p *peer) buildSink(ctx context.Context) (classPath string, _ error) {
-	kafka, err := p.run.script(ctx, nil, "classpath")
+	kafka, err := p.run.script(ctx, []string{"KAFKA_VERSION=" + sinkConnectVersion}, "classpath")
 	if err != nil {
 		return "", err
 	}

@@ -8,7 +8,7 @@
 // brokers' addresses and leaves their process ids in DIR/*.pid. `SCRIPT stop DIR` ends them.
 // It runs `java` with the broker's properties as the last argument.
 // `SCRIPT tool CLASS ARGS...` runs one of Kafka's programs, or a Java source file with their class path.
-// `SCRIPT classpath` prints that class path, with Kafka Connect; only tables-backlog needs it.
+// `SCRIPT classpath` prints that class path, with Kafka Connect; only tables-backlog needs it, and names the release in KAFKA_VERSION.
 // `start` takes a broker's heap in MiB from PEER_HEAP, and more lines of its server.properties from PEER_CONF.
 package kafka
 

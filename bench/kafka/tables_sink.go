@@ -36,6 +36,7 @@ func sinkTuning() map[string]string {
 // seconds. The CPU time is that of the worker and the brokers.
 func (l *lake) sinkBacklog(ctx context.Context, s *stream) (conversion, error) {
 	r := l.run
+	r.setting("the sink runs on Kafka Connect " + sinkConnectVersion)
 	r.setting("the sink has warmed up, writes to a local directory, and has `" + formatProperties(sinkTuning(), " ") + "`")
 	warmUp, err := l.orderBacklog(ctx, size(r, 100.0, 2), l.orders.value)
 	if err != nil {

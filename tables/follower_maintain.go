@@ -118,8 +118,8 @@ func (f *follower) nextRequest(t *ops.DescribeTableResponse) func(context.Contex
 	return nil
 }
 
-// passBytes returns the memory to reserve for a pass. A pass builds one file in memory, and needs workBytes in addition. Both parts are
-// capped at the table's size, so a small table reserves little.
+// passBytes returns the memory to reserve for a pass. A pass builds one or more files in memory, about fileBytes in total, and needs
+// workBytes in addition. Both parts are capped at the table's size, so a small table reserves little.
 func (f *follower) passBytes(t *ops.DescribeTableResponse) int64 {
 	return min(t.Totals.Bytes, f.fileBytes) + min(t.Totals.Bytes, workBytes)
 }

@@ -191,7 +191,7 @@ func (s *sharedReads) gather() (groups [][]member) {
 		members = append(members, member{r, r.offer})
 	}
 	until := s.now().Add(s.horizon)
-	// s.readings has an entry for each table of this broker.
+	// s.readings has an entry for each table that this broker follows, even if another broker converts the table.
 	for r := range s.readings {
 		isFree := !r.isTaken && r.offer != offer{}
 		if isFree && !r.offer.dueAt.After(until) {

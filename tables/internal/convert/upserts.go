@@ -116,7 +116,8 @@ func (u *upserts) add(_ context.Context, r row, key, value decoding) error {
 		return errAwaitsErasure
 	}
 	c.isPlainJSON = value.reader == observed
-	// Record the fields of a plain JSON key only for a Debezium event, in which a change of the fields reveals a new primary key.
+	// Record the fields of a plain JSON key only for a Debezium event or a deletion, such as a tombstone from any producer. A change of the
+	// fields then counts as a new primary key.
 	if c.op != "" && key.reader == nil { // other producers may give the keys of one topic different members
 		c.keyForm = u.keyForms.ofJSON(r.key)
 	}

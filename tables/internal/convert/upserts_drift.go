@@ -191,7 +191,8 @@ func (u *upserts) isDatabaseRow(i int32) bool {
 }
 
 // fieldsMissingFrom returns the table's top-level fields that record i does not have, not even as null. Debezium sends every column of a
-// database row, so the database has dropped or renamed such a field. Each field is returned as the list of its columns.
+// database row, so the database has dropped or renamed such a field, unless the record predates the field. Each field is returned as the
+// list of its columns.
 func (u *upserts) fieldsMissingFrom(i int32) [][]*columns.Column {
 	schema := u.layout.Schema
 	if !u.changes[i].isPlainJSON {

@@ -32,7 +32,7 @@ func (e *emptied) add(
 func (s *Search) NameEmptiedColumns() { s.emptied = &emptied{} }
 
 // EmptiedColumns returns the ids of the columns in which the matching rows had values, and of the columns whose name equals a wanted key or
-// value. The next rewrite drops such a column if the column is then empty, because a column's name may be personal data.
+// value. The next rewrite drops such a column if the column is inferred and is then empty, because a column's name may be personal data.
 func (s *Search) EmptiedColumns() []int {
 	if s.emptied == nil {
 		return nil

@@ -45,8 +45,8 @@ func (f *Folder) Scan(
 	return err
 }
 
-// scan reads the selected columns of a data file, and calls visit for each selected row. Unlike Scan, scan does not report a missing or
-// corrupt file to the leader.
+// scan reads the selected columns of a data file, and calls visit for each selected row. Unlike Scan, scan does not report corrupt
+// content to the leader. A failed download is still reported, by the Source (see SourceOf).
 func (f *Folder) scan(
 	ctx context.Context, file *DataFile, selected *columns.Column, rows datafile.Selection, visit func(*Row) error,
 ) error {

@@ -78,7 +78,7 @@ func (o Origin) leadsTo(later Origin) bool {
 }
 
 // HasCommitOf reports whether the list includes the metadata file of the commit that wrote the given file. If not, a missing file was lost
-// together with its whole commit, which is the condition for a rewind.
+// together with its whole commit, which is the condition for rewinding a table whose current version is still readable.
 func (v Versions) HasCommitOf(file string) bool {
 	origin, _ := OriginOf(file)
 	return slices.ContainsFunc(v, func(path string) bool { return strings.HasPrefix(path, "metadata/"+origin.String()) })

@@ -128,7 +128,8 @@ func (t *term) takeOver(ctx context.Context) error {
 // becomeOwner commits that the cluster owns the prefix with the given claim. If archiving is disabled, the archive is then abandoned, so
 // that object deletion does not wait for archiving.
 func (t *term) becomeOwner(ctx context.Context, own layout.Owner) error {
-	// Inherits records that the cluster also owns the objects of the clusters that it was restored from.
+	// Inherits allows the cluster to delete the objects of any earlier cluster under the prefix, even a cluster that it was not restored
+	// from.
 	if err := t.update(ctx, ops.UpdateArchive{State: store.ArchiveOwned, Claim: own.Number, Inherits: true}); err != nil {
 		return err
 	}

@@ -277,8 +277,8 @@ func (t *transfer) skipIfLost(n walk.Need, err error) error {
 	return nil
 }
 
-// recordLost records an object as lost, unless only a backup needs the object (IsHeld). The cluster may delete such an object at any time,
-// because the backup's hold can be released.
+// recordLost records an object as lost, unless the cluster may delete the object at any time (IsHeld). Such an object is needed only by a
+// backup, whose hold can be released, or is a merge input that replaceBadInputs downloads again.
 func (t *transfer) recordLost(n walk.Need) {
 	if n.IsHeld {
 		return

@@ -117,10 +117,11 @@ func (w *Writer) noteResponse(b *Batch, now time.Time) {
 	if w.inline.queueOf(b.buffer.path) == nil {
 		return
 	}
-	// A round must measure only the wait for the object store, so the time until this inline response is excluded from the sender's round.
+	// A round must measure only the wait for the object store, so the time until this inline response is excluded from the sender's round,
+	// unless the sender is also waiting for an object.
 	s.restartRound(now)
-	// lastInline shows that the sender writes inline. Pace does not pause such a sender, and failEarly checks whether the inline response
-	// waits behind an earlier batch.
+	// lastInline shows that the sender writes inline. Pace does not pause a sender with an inline batch in the current round, and failEarly
+	// checks whether the inline response waits behind an earlier batch.
 	s.lastInline = max(s.lastInline, b.serial)
 	// The statistics show operators which producers cause inline traffic by being held back. Only topics with the default latency
 	// (LatencyInline) count, because the other settings fix the path for every producer.

@@ -124,8 +124,8 @@ func (w *Writer) splitRoute(shared *route) {
 }
 
 // AwaitProducer blocks until the batches that an idempotent producer currently has pending in a partition have their results. The error is
-// non-nil if ctx ends first. The broker calls AwaitProducer before it looks up whether a retried batch is already stored, because the
-// earlier attempt may still be pending here. Batches that arrive during the call are not awaited.
+// non-nil if ctx ends first. Before the broker rejects an oversized batch, it looks up whether an earlier attempt is already stored, and
+// calls AwaitProducer first, because that attempt may still be pending here. Batches that arrive during the call are not awaited.
 func (w *Writer) AwaitProducer(ctx context.Context, log ops.LogRef, producerID int64) error {
 	// A sync.Cond cannot wait for a context, so wake the loop below when ctx ends.
 	stop := context.AfterFunc(ctx, func() {

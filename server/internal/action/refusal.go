@@ -24,9 +24,9 @@ var withoutFlags = strings.NewReplacer(
 	"--config, --unset: ", "",
 )
 
-// refusal converts an error to an ops.Error, whose code determines how the web UI reacts. A missing permission becomes Unauthorized, and
-// any other error without a code becomes InvalidRequest. The message loses its references to command-line flags, which the web UI does not
-// have.
+// refusal converts an error to an ops.Error, whose code determines how the web UI reacts. An ops.Error is returned unchanged. Otherwise a
+// missing permission becomes Unauthorized, any other error becomes InvalidRequest, and the message loses its references to command-line
+// flags, which the web UI does not have.
 func refusal(err error) error {
 	if own, ok := errors.AsType[*ops.Error](err); ok {
 		return own

@@ -10,7 +10,7 @@ import (
 	"github.com/cpnode/cpnode/tables/internal/convert"
 )
 
-// PreviewRewrite lists the columns that a rewrite would drop as empty, or whose values a rewrite would round. The search for empty columns
+// PreviewRewrite lists the columns that a rewrite would drop as empty, or whose values a rewrite may round. The search for empty columns
 // stops after a few seconds, and Next is then the cursor at which to continue. after is empty, or the Next of an earlier result. Each
 // result covers only the files that its call has searched, so the caller must intersect the Empty lists of all results.
 func (s Store) PreviewRewrite(ctx context.Context, t *ops.TableInfo, after string) (*api.PreviewTableRewriteResponse, error) {

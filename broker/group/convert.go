@@ -197,7 +197,8 @@ func (m *consumerMember) asClassic() *member {
 	return classic
 }
 
-// toClassicType converts a group that has only classic members, or no members, to a classic group. The members rebalance once.
+// toClassicType converts a consumer-type group that has only classic members, or no members, to a classic group. Any members must rejoin in
+// one rebalance.
 func (g *group) toClassicType() {
 	c := g.consumer
 	members := c.sorted()
@@ -209,12 +210,15 @@ func (g *group) toClassicType() {
 	}
 	delete(g.term.consumers, g)
 	g.consumer = nil
-	// Generations continue from the group epoch. No later generation is reserved yet, so the group is stored before the next is issued.
+	// Classic generations continue from the group epoch. A coordinator may send members only the generations that the stored state has
+	// reserved, up to g.reserved, so that the next coordinator repeats none. No generation above the epoch is reserved until the group is
+	// stored as a classic group.
 	g.generation = c.epoch
 	g.lastIssued = c.epoch
 	g.reserved = c.epoch
+	// An empty group needs no write yet. When its join phase ends, endJoin stores the classic state in order to reserve generations.
 	if len(members) == 0 {
-		return // the group is stored with its first generation
+		return
 	}
 	for _, m := range members {
 		g.put(m.asClassic())
@@ -223,7 +227,8 @@ func (g *group) toClassicType() {
 	g.rebalance("the last member of the consumer protocol has gone")
 	g.store(nil)
 	for _, m := range members {
-		// The member rows are deleted only after the classic state is stored.
+		// Queue the deletion of the member's row. nextWrite stores the classic state first, so a crash cannot lose the members. A staged
+		// change writes only member rows, and leaves the group's own row unchanged.
 		g.record(&change{removed: m.ID, staged: true}, nil)
 	}
 }

@@ -121,7 +121,7 @@ func (r *requests) symptoms(e outlier.Evidence) Reading {
 }
 
 // transfers tracks the uploads, or the downloads, that are larger than the objects of a small round, because a proxy may pass only small
-// objects. A transfer is pending until a transfer of the same size succeeds.
+// objects. A transfer is pending until enough data has been transferred successfully (see end).
 type transfers struct {
 	running   int
 	since     time.Time // when the first pending transfer began; zero if none is pending
@@ -134,8 +134,8 @@ type transfers struct {
 // take long even on a healthy link.
 func isWatched(size int64) bool { return size > smallBytes && size <= maxWatchedBytes }
 
-// begin records the start of a real upload or download. Small and very large transfers are ignored. t.since is the time from which
-// transfers count as stuck, and restarts only if no earlier transfer is running or has recently failed.
+// begin records the start of a real upload or download. Small and very large transfers are ignored. t.since is the start of the current
+// wait for a successful transfer, and begin starts a new wait unless a wait is in progress (see isPending).
 func (t *transfers) begin(size int64) {
 	if !isWatched(size) {
 		return

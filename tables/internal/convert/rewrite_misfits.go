@@ -137,17 +137,21 @@ func (r *restoration) wasRounded(f *datum.Field, text jsontext.Value) bool {
 	return isNumber && f.Type.Kind != datum.List && len(missed.Losses(missed.WithoutMisfits(r.failure), isOwn)) > 0
 }
 
-// take restores value v from the text in _kafka.other_fields, and returns the remaining text, or nil. If the column has a value too, the
-// text replaces the value only if the value is a rounded form of the text. Any other text is a leftover, such as the members without a
-// column. take only records the replacement in r.originals, and replaceValues applies it.
+// take searches text, the JSON that _kafka.other_fields holds for field f, for original values. An original is a value as the record had
+// it, which the column rejected or stored inexactly. v is the field's stored value. take records each original in r.originals, and
+// replaceValues later substitutes the original for the stored value. The result is the JSON that stays in _kafka.other_fields, or nil.
+//
+// Not all text is an original. For example, the text may hold only the members of a JSON object that had no column. Such a leftover must
+// not replace v, which holds the other members.
 func (r *restoration) take(path string, f *datum.Field, v *datum.Value, text jsontext.Value) jsontext.Value {
-	// r.inexact lists the fields that the row's _kafka.error reports as misfits. isRounded is thus about a declared column, whereas
-	// wasRounded is about an undeclared column.
+	// isRounded means that _kafka.error reports an inexact or failed conversion of this field to its declared type. A primitive column
+	// converts a JSON object either exactly or to null, so an object is never the original of a non-null value in such a column.
 	isRounded := slices.Contains(r.inexact, declared.SpellingKey(path)) && (text.Kind() != '{' || f.Type.Kind == datum.List)
 	switch {
 	case text.Kind() == 'n':
 		return nil
 	case r.convertible[f.ColumnID]:
+		// text is the original if an undeclared column rounded the number, or if a declared column holds null or an inexact value.
 		wasRounded := r.wasRounded(f, text)
 		isOriginal := wasRounded || (declared.Is(f.Type.Semantic) && (!v.Present || isRounded))
 		if r.originals[v] != nil || !isOriginal {

@@ -44,7 +44,7 @@ const maxKeyFields = 32
 // keyForms interns key forms. Only the last form is remembered, because nearly all keys of a round have the same form.
 type keyForms struct{ last *keyForm }
 
-// intern returns the previous keyForm if form is equal, so that keys with the same fields share one keyForm. The result is nil if the
+// intern returns the previous keyForm if form is equal, so that keys of the same structure share one keyForm. The result is nil if the
 // number of fields is impossible for a primary key.
 func (f *keyForms) intern(form *keyForm) *keyForm {
 	if len(form.Fields) == 0 || len(form.Fields) > maxKeyFields {

@@ -215,5 +215,5 @@ func (f *farRegion) reportTransfer(s mirrorSamples, from, to time.Duration) {
 	r.report("a month of transfer between regions at 10 MB/s", "$"+number(transfer), target{})
 	requests := cost.ListPrices().OfRequests(perSecond(s.puts), perSecond(s.reads))
 	r.report("a month of the mirror's GETs and PUTs", "$"+number(requests), target{})
-	r.report("of that, the GETs for rebuilding", "$"+number(cost.ListPrices().OfRequests(0, perSecond(s.copyGets))), target{})
+	r.report("of that, the GETs from the copy", "$"+number(cost.ListPrices().OfRequests(0, perSecond(s.copyGets))), target{})
 }

@@ -35,6 +35,8 @@ func (r *run) onBrokers(ctx context.Context, brokers int, m func(context.Context
 		if err := p.addBrokers(ctx, inTurn(brokers)); err != nil {
 			return err
 		}
+		p.bootstrap = &bootstrap{}
+		p.bootstrap.pointTo(p.addrs[0])
 		l, err := p.live(ctx, streamConfig{partitions: elasticPartitions, route: viaBucket, producers: zones})
 		if err != nil {
 			return err
@@ -173,7 +175,7 @@ func rollout(ctx context.Context, r *run) error {
 		}
 		f, err := l.underLoad(ctx, func() (err error) {
 			for _, zone := range zones {
-				err = errors.Join(err, l.peer.addBrokers(ctx, []string{zone}), l.peer.stopOldestBroker())
+				err = errors.Join(err, l.peer.replaceOldestBroker(ctx, zone))
 			}
 			return err
 		})
@@ -190,6 +192,15 @@ func rollout(ctx context.Context, r *run) error {
 		r.reportArrivals(f)
 		return nil
 	})
+}
+
+// replaceOldestBroker adds a broker in a zone, points the bootstrap address to the new broker, and then stops the oldest broker.
+func (p *peer) replaceOldestBroker(ctx context.Context, zone string) error {
+	if err := p.addBrokers(ctx, []string{zone}); err != nil {
+		return err
+	}
+	p.bootstrap.pointTo(p.addrs[len(p.addrs)-1])
+	return p.stopOldestBroker()
 }
 
 func (p *peer) stopOldestBroker() error {

@@ -33,6 +33,8 @@ type peer struct {
 	topics, partitions, brokersAdded int // created so far
 	// dial, if set, connects the clients of a zone.
 	dial func(ctx context.Context, zone, addr string) (net.Conn, error)
+	// bootstrap, if set, replaces addrs as the bootstrap address of new clients. It cannot be combined with dial.
+	bootstrap *bootstrap
 
 	// The remaining fields are nil for Apache Kafka. The relay has only a bucket and a listener for profiles.
 	cluster    *localcluster.Cluster
@@ -90,7 +92,12 @@ func (p *peer) client(zone string, options ...kgo.Opt) (*kgo.Client, error) {
 		dial := func(ctx context.Context, _, addr string) (net.Conn, error) { return p.dial(ctx, zone, addr) }
 		options = append(options, kgo.Dialer(dial))
 	}
-	c, err := kgo.NewClient(append(options, kgo.SeedBrokers(p.addrs...), kgo.ClientID(clientID(zone)), kgo.UnknownTopicRetries(-1))...)
+	seeds := p.addrs
+	if p.bootstrap != nil {
+		seeds = []string{bootstrapAddr}
+		options = append(options, kgo.Dialer(p.bootstrap.dial))
+	}
+	c, err := kgo.NewClient(append(options, kgo.SeedBrokers(seeds...), kgo.ClientID(clientID(zone)), kgo.UnknownTopicRetries(-1))...)
 	if err == nil {
 		p.onClose(c.Close)
 	}

@@ -148,7 +148,7 @@ linters:
             - {pkg: github.com/cpnode/cpnode, desc: object stores know nothing of the control plane}
         leaves:
           files: ["${base-path}/internal/**", "!${base-path}/internal/localcluster/**", "!${base-path}/internal/storeprobe/**",
-            "!${base-path}/internal/highwater/**", "!${base-path}/internal/topicadmin/**", "!${base-path}/internal/filecheck/**",
+            "!${base-path}/internal/highwater/**", "!${base-path}/admin/topicadmin/**", "!${base-path}/internal/filecheck/**",
             "!${base-path}/internal/{walk,scrub,storelocation,acladmin,groupadmin}/**", "!$test"]
           list-mode: lax
           allow: [github.com/cpnode/cpnode/internal]
@@ -163,9 +163,9 @@ linters:
             - {pkg: github.com/cpnode/cpnode/internal/storelocation, desc: it is not a leaf}
             - {pkg: github.com/cpnode/cpnode/internal/storeprobe, desc: it is not a leaf}
             - {pkg: github.com/cpnode/cpnode/internal/highwater, desc: it is not a leaf}
-            - {pkg: github.com/cpnode/cpnode/internal/topicadmin, desc: it is not a leaf}
-            - {pkg: github.com/cpnode/cpnode/internal/acladmin, desc: it is not a leaf}
-            - {pkg: github.com/cpnode/cpnode/internal/groupadmin, desc: it is not a leaf}
+            - {pkg: github.com/cpnode/cpnode/admin/topicadmin, desc: it is not a leaf}
+            - {pkg: github.com/cpnode/cpnode/admin/acladmin, desc: it is not a leaf}
+            - {pkg: github.com/cpnode/cpnode/admin/groupadmin, desc: it is not a leaf}
             - {pkg: github.com/cpnode/cpnode/internal/filecheck, desc: it is not a leaf}
         tables:
           files: ["$all", "!${base-path}/tables/**", "!${base-path}/server/**", "!${base-path}/cmd/**", "!${base-path}/jepsen/**",
@@ -178,7 +178,7 @@ linters:
             - {pkg: github.com/cpnode/cpnode/broker, desc: it reads topics as a consumer does}
             - {pkg: github.com/cpnode/cpnode/server, desc: it is further up}
         topicadmin:
-          files: ["${base-path}/internal/topicadmin/**", "!$test"]
+          files: ["${base-path}/admin/topicadmin/**", "!$test"]
           list-mode: lax
           allow: [github.com/cpnode/cpnode/api, github.com/cpnode/cpnode/internal, github.com/cpnode/cpnode/ops, github.com/cpnode/cpnode/store]
           deny:
@@ -221,7 +221,7 @@ linters:
           deny:
             - {pkg: github.com/spf13, desc: flags belong to the commands and to the packages that they are built from}
         kafkaclient:
-          files: ["${base-path}/internal/kafkaclient/**", "!$test"]
+          files: ["${base-path}/admin/kafkaclient/**", "!$test"]
           list-mode: lax
           allow: [github.com/cpnode/cpnode/internal]
           deny:

@@ -21,8 +21,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/cpnode/cpnode/admin/topicadmin"
 	"github.com/cpnode/cpnode/api"
-	"github.com/cpnode/cpnode/internal/topicadmin"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/registry"
 	"github.com/cpnode/cpnode/server"

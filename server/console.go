@@ -5,11 +5,11 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/cpnode/cpnode/admin/kafkaclient"
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/api/console"
 	"github.com/cpnode/cpnode/broker/browse"
 	"github.com/cpnode/cpnode/broker/group"
-	"github.com/cpnode/cpnode/internal/kafkaclient"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode"

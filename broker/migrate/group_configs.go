@@ -6,10 +6,10 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/cpnode/cpnode/admin/groupadmin"
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/broker/internal/migration/groupcopy"
 	"github.com/cpnode/cpnode/broker/migrate/internal/admin"
-	"github.com/cpnode/cpnode/internal/groupadmin"
 	"github.com/cpnode/cpnode/internal/groupconfig"
 	"github.com/cpnode/cpnode/internal/safetext"
 	"github.com/cpnode/cpnode/ops"

@@ -13,8 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/cpnode/cpnode/admin/groupadmin"
 	"github.com/cpnode/cpnode/broker/group"
-	"github.com/cpnode/cpnode/internal/groupadmin"
 	"github.com/cpnode/cpnode/internal/groupconfig"
 )
 

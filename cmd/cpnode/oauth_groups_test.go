@@ -6,8 +6,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/cpnode/cpnode/admin/acladmin"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/command/cluster"
-	"github.com/cpnode/cpnode/internal/acladmin"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/test/oidc"
 )

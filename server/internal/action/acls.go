@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/cpnode/cpnode/access"
-	"github.com/cpnode/cpnode/internal/acladmin"
+	"github.com/cpnode/cpnode/admin/acladmin"
 	"github.com/cpnode/cpnode/internal/words"
 	"github.com/cpnode/cpnode/ops"
 )

@@ -9,9 +9,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/cpnode/cpnode/internal/groupadmin"
+	"github.com/cpnode/cpnode/admin/groupadmin"
+	"github.com/cpnode/cpnode/admin/kafkaclient"
 	"github.com/cpnode/cpnode/internal/groupconfig"
-	"github.com/cpnode/cpnode/internal/kafkaclient"
 )
 
 // maxResetPartitions bounds the table of a preview.

@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/cpnode/cpnode/access"
-	"github.com/cpnode/cpnode/internal/kafkaclient"
-	"github.com/cpnode/cpnode/internal/schemaadmin"
+	"github.com/cpnode/cpnode/admin/kafkaclient"
+	"github.com/cpnode/cpnode/admin/schemaadmin"
 	"github.com/cpnode/cpnode/ops"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/sr"
 
-	"github.com/cpnode/cpnode/internal/kafkaclient"
+	"github.com/cpnode/cpnode/admin/kafkaclient"
 	"github.com/cpnode/cpnode/ops"
 )
 

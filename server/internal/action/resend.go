@@ -6,7 +6,7 @@ import (
 	"strconv"
 
 	"github.com/cpnode/cpnode/access"
-	"github.com/cpnode/cpnode/internal/kafkaclient"
+	"github.com/cpnode/cpnode/admin/kafkaclient"
 	"github.com/cpnode/cpnode/internal/words"
 	"github.com/cpnode/cpnode/ops"
 )

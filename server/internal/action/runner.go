@@ -21,9 +21,9 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/cpnode/cpnode/access"
+	"github.com/cpnode/cpnode/admin/kafkaclient"
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/api/console"
-	"github.com/cpnode/cpnode/internal/kafkaclient"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/server/internal/schemaview"
 )

@@ -9,7 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/sr"
 
-	"github.com/cpnode/cpnode/internal/schemaadmin"
+	"github.com/cpnode/cpnode/admin/schemaadmin"
 	"github.com/cpnode/cpnode/registry/serde"
 )
 

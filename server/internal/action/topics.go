@@ -12,8 +12,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/sr"
 
-	"github.com/cpnode/cpnode/internal/schemaadmin"
-	"github.com/cpnode/cpnode/internal/topicadmin"
+	"github.com/cpnode/cpnode/admin/schemaadmin"
+	"github.com/cpnode/cpnode/admin/topicadmin"
 	"github.com/cpnode/cpnode/internal/words"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"

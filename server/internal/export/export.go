@@ -11,8 +11,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/cpnode/cpnode/admin/kafkaclient"
 	"github.com/cpnode/cpnode/api/console"
-	"github.com/cpnode/cpnode/internal/kafkaclient"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/registry/format"
 	"github.com/cpnode/cpnode/registry/serde"

@@ -7,8 +7,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/cpnode/cpnode/admin/kafkaclient"
 	"github.com/cpnode/cpnode/api"
-	"github.com/cpnode/cpnode/internal/kafkaclient"
 	"github.com/cpnode/cpnode/ops"
 )
 

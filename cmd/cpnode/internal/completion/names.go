@@ -8,11 +8,11 @@ import (
 	"strings"
 	"time"
 
+	"github.com/cpnode/cpnode/admin/topicadmin"
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/listing"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/lists"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/topicinfo"
-	"github.com/cpnode/cpnode/internal/topicadmin"
 	"github.com/cpnode/cpnode/ops"
 )
 

@@ -8,9 +8,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/cpnode/cpnode/admin/kafkaclient"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/cli"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/output"
-	"github.com/cpnode/cpnode/internal/kafkaclient"
 )
 
 // Behind a port mapping, the address that a broker advertises may lead nowhere, or to the cluster of another container.

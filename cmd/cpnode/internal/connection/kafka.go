@@ -13,6 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/cpnode/cpnode/admin/kafkaclient"
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/cmd/cpnode/config"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/cli"
@@ -21,7 +22,6 @@ import (
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/output"
 	"github.com/cpnode/cpnode/internal/clientconfig"
 	"github.com/cpnode/cpnode/internal/hostport"
-	"github.com/cpnode/cpnode/internal/kafkaclient"
 	"github.com/cpnode/cpnode/internal/properties"
 	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/ops"

@@ -7,9 +7,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/cpnode/cpnode/admin/kafkaclient"
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/api/console"
-	"github.com/cpnode/cpnode/internal/kafkaclient"
 )
 
 // View is what a node says that the user of a command sees. The web UI goes by the same.

@@ -3,8 +3,8 @@ package declaration
 import (
 	"errors"
 
+	"github.com/cpnode/cpnode/admin/acladmin"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/permission"
-	"github.com/cpnode/cpnode/internal/acladmin"
 	"github.com/cpnode/cpnode/ops"
 )
 

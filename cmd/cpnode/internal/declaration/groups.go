@@ -6,8 +6,8 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/cpnode/cpnode/admin/groupadmin"
 	"github.com/cpnode/cpnode/api/wire"
-	"github.com/cpnode/cpnode/internal/groupadmin"
 	"github.com/cpnode/cpnode/internal/groupconfig"
 	"github.com/cpnode/cpnode/ops"
 )

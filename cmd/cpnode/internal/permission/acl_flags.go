@@ -10,9 +10,9 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/cpnode/cpnode/access"
+	"github.com/cpnode/cpnode/admin/acladmin"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/cli"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/lists"
-	"github.com/cpnode/cpnode/internal/acladmin"
 	"github.com/cpnode/cpnode/ops"
 )
 

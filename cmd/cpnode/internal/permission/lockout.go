@@ -4,9 +4,9 @@ import (
 	"context"
 	"slices"
 
+	"github.com/cpnode/cpnode/admin/acladmin"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/connection"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/output"
-	"github.com/cpnode/cpnode/internal/acladmin"
 	"github.com/cpnode/cpnode/ops"
 )
 

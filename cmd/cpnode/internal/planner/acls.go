@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/cpnode/cpnode/admin/acladmin"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/permission"
-	"github.com/cpnode/cpnode/internal/acladmin"
 	"github.com/cpnode/cpnode/ops"
 )
 

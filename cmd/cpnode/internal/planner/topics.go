@@ -6,10 +6,10 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/cpnode/cpnode/admin/topicadmin"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/declaration"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/output"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/topicinfo"
-	"github.com/cpnode/cpnode/internal/topicadmin"
 	"github.com/cpnode/cpnode/ops"
 )
 

@@ -5,11 +5,11 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/cpnode/cpnode/admin/topicadmin"
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/cli"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/declaration"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/output"
-	"github.com/cpnode/cpnode/internal/topicadmin"
 	"github.com/cpnode/cpnode/ops"
 )
 

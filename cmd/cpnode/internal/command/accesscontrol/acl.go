@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/cpnode/cpnode/admin/acladmin"
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/cli"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/completion"
@@ -17,7 +18,6 @@ import (
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/guard"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/output"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/permission"
-	"github.com/cpnode/cpnode/internal/acladmin"
 	"github.com/cpnode/cpnode/ops"
 )
 

@@ -5,12 +5,12 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/cpnode/cpnode/admin/acladmin"
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/cli"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/completion"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/listing"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/output"
-	"github.com/cpnode/cpnode/internal/acladmin"
 	"github.com/cpnode/cpnode/internal/topicconfig"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/pruner"

@@ -6,14 +6,14 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/cpnode/cpnode/admin/groupadmin"
+	"github.com/cpnode/cpnode/admin/kafkaclient"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/cli"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/connection"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/guard"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/lists"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/output"
-	"github.com/cpnode/cpnode/internal/groupadmin"
 	"github.com/cpnode/cpnode/internal/groupconfig"
-	"github.com/cpnode/cpnode/internal/kafkaclient"
 )
 
 // groupConfig is the output of `cpnode group config -o json`.

@@ -4,11 +4,11 @@ import (
 	"context"
 	"strings"
 
+	"github.com/cpnode/cpnode/admin/kafkaclient"
 	"github.com/cpnode/cpnode/api/console"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/cli"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/connection"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/output"
-	"github.com/cpnode/cpnode/internal/kafkaclient"
 )
 
 // notReadyState is the state of a streams group whose tasks cannot be assigned.

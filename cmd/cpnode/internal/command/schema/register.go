@@ -9,10 +9,10 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/sr"
 
+	"github.com/cpnode/cpnode/admin/schemaadmin"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/cli"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/output"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/schemafile"
-	"github.com/cpnode/cpnode/internal/schemaadmin"
 	"github.com/cpnode/cpnode/registry/serde"
 )
 

@@ -9,9 +9,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/cpnode/cpnode/admin/kafkaclient"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/cli"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/connection"
-	"github.com/cpnode/cpnode/internal/kafkaclient"
 )
 
 // shareFlags are the flags with which consume joins a share group.

@@ -13,11 +13,11 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/cpnode/cpnode/admin/kafkaclient"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/cli"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/connection"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/input"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/output"
-	"github.com/cpnode/cpnode/internal/kafkaclient"
 )
 
 var inputFormats = []string{kafkaclient.FormatLines, kafkaclient.FormatJSON, kafkaclient.FormatRaw}

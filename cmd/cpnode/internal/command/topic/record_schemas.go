@@ -9,11 +9,11 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/cpnode/cpnode/admin/kafkaclient"
+	"github.com/cpnode/cpnode/admin/schemaadmin"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/cli"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/connection"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/output"
-	"github.com/cpnode/cpnode/internal/kafkaclient"
-	"github.com/cpnode/cpnode/internal/schemaadmin"
 	"github.com/cpnode/cpnode/registry/serde"
 )
 

@@ -147,8 +147,8 @@ linters:
           deny:
             - {pkg: github.com/cpnode/cpnode, desc: object stores know nothing of the control plane}
         leaves:
-          files: ["${base-path}/internal/**", "!${base-path}/internal/localcluster/**", "!${base-path}/internal/storeprobe/**",
-            "!${base-path}/internal/highwater/**", "!${base-path}/admin/topicadmin/**", "!${base-path}/internal/filecheck/**",
+          files: ["${base-path}/internal/**", "!${base-path}/server/localcluster/**", "!${base-path}/archive/storeprobe/**",
+            "!${base-path}/archive/highwater/**", "!${base-path}/admin/topicadmin/**", "!${base-path}/archive/filecheck/**",
             "!${base-path}/internal/{walk,scrub,storelocation,acladmin,groupadmin}/**", "!$test"]
           list-mode: lax
           allow: [github.com/cpnode/cpnode/internal]
@@ -158,15 +158,15 @@ linters:
         notleaves:
           files: ["${base-path}/internal/**", "!${base-path}/internal/{filecheck,scrub}/**", "!$test"]
           deny:
-            - {pkg: github.com/cpnode/cpnode/internal/walk, desc: it is not a leaf}
-            - {pkg: github.com/cpnode/cpnode/internal/scrub, desc: it is not a leaf}
-            - {pkg: github.com/cpnode/cpnode/internal/storelocation, desc: it is not a leaf}
-            - {pkg: github.com/cpnode/cpnode/internal/storeprobe, desc: it is not a leaf}
-            - {pkg: github.com/cpnode/cpnode/internal/highwater, desc: it is not a leaf}
+            - {pkg: github.com/cpnode/cpnode/archive/walk, desc: it is not a leaf}
+            - {pkg: github.com/cpnode/cpnode/scrub, desc: it is not a leaf}
+            - {pkg: github.com/cpnode/cpnode/objectstore/storelocation, desc: it is not a leaf}
+            - {pkg: github.com/cpnode/cpnode/archive/storeprobe, desc: it is not a leaf}
+            - {pkg: github.com/cpnode/cpnode/archive/highwater, desc: it is not a leaf}
             - {pkg: github.com/cpnode/cpnode/admin/topicadmin, desc: it is not a leaf}
             - {pkg: github.com/cpnode/cpnode/admin/acladmin, desc: it is not a leaf}
             - {pkg: github.com/cpnode/cpnode/admin/groupadmin, desc: it is not a leaf}
-            - {pkg: github.com/cpnode/cpnode/internal/filecheck, desc: it is not a leaf}
+            - {pkg: github.com/cpnode/cpnode/archive/filecheck, desc: it is not a leaf}
         tables:
           files: ["$all", "!${base-path}/tables/**", "!${base-path}/server/**", "!${base-path}/cmd/**", "!${base-path}/jepsen/**",
             "!${base-path}/test/**", "!${base-path}/bench/**", "!$test"]
@@ -184,20 +184,20 @@ linters:
           deny:
             - {pkg: github.com/cpnode/cpnode, desc: it is a client of the api}
         highwater:
-          files: ["${base-path}/internal/highwater/**", "!$test"]
+          files: ["${base-path}/archive/highwater/**", "!$test"]
           list-mode: lax
           allow: [github.com/cpnode/cpnode/internal/longlock, github.com/cpnode/cpnode/objectstore, github.com/cpnode/cpnode/ops,
             github.com/cpnode/cpnode/store]
           deny:
             - {pkg: github.com/cpnode/cpnode, desc: the mark needs only the object store and the state}
         storeprobe:
-          files: ["${base-path}/internal/storeprobe/**", "!$test"]
+          files: ["${base-path}/archive/storeprobe/**", "!$test"]
           list-mode: lax
           allow: [github.com/cpnode/cpnode/objectstore, github.com/cpnode/cpnode/ops]
           deny:
             - {pkg: github.com/cpnode/cpnode, desc: a probe needs only the object store and its key prefix}
         localcluster:
-          files: ["${base-path}/internal/localcluster/**", "!$test"]
+          files: ["${base-path}/server/localcluster/**", "!$test"]
           deny:
             - {pkg: github.com/cpnode/cpnode/broker, desc: it runs the binary and is a client of the api}
             - {pkg: github.com/cpnode/cpnode/server, desc: it runs the binary and is a client of the api}
@@ -205,7 +205,7 @@ linters:
         processes:
           files: ["$all", "!${base-path}/cmd/**", "!${base-path}/bench/**", "!${base-path}/jepsen/**", "!${base-path}/test/**", "!$test"]
           deny:
-            - {pkg: github.com/cpnode/cpnode/internal/localcluster, desc: only commands and harnesses start processes}
+            - {pkg: github.com/cpnode/cpnode/server/localcluster, desc: only commands and harnesses start processes}
         families:
           files: ["${base-path}/cmd/cpnode/*/**"]
           deny:

@@ -17,13 +17,13 @@ import (
 	"github.com/cpnode/cpnode/access/oauth"
 	"github.com/cpnode/cpnode/api/console"
 	"github.com/cpnode/cpnode/api/internal/protocol"
+	"github.com/cpnode/cpnode/api/sessions"
 	"github.com/cpnode/cpnode/api/survey"
 	"github.com/cpnode/cpnode/api/wire"
 	"github.com/cpnode/cpnode/internal/budget"
 	"github.com/cpnode/cpnode/internal/compression"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode"
-	"github.com/cpnode/cpnode/sessions"
 	"github.com/cpnode/cpnode/store"
 )
 

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/api/internal/protocol"
-	"github.com/cpnode/cpnode/internal/policy"
 	"github.com/cpnode/cpnode/internal/problem"
 	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/ops/policy"
 	"github.com/cpnode/cpnode/raftnode"
 	"github.com/cpnode/cpnode/store"
 )

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/api/console"
-	"github.com/cpnode/cpnode/internal/policy"
 	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/ops/policy"
 	"github.com/cpnode/cpnode/raftnode"
 )
 

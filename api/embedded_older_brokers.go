@@ -8,11 +8,11 @@ import (
 	"strings"
 	"time"
 
+	"github.com/cpnode/cpnode/api/sessions"
 	"github.com/cpnode/cpnode/internal/problem"
 	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode"
-	"github.com/cpnode/cpnode/sessions"
 )
 
 // A broker without disks is no member of Raft, so nothing stops one of an older release from serving a newer cluster. It applies only

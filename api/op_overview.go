@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/api/survey"
-	"github.com/cpnode/cpnode/internal/policy"
 	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/ops/policy"
 	"github.com/cpnode/cpnode/raftnode"
 	"github.com/cpnode/cpnode/store"
 )

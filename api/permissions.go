@@ -4,9 +4,9 @@ import (
 	"slices"
 
 	"github.com/cpnode/cpnode/access"
-	"github.com/cpnode/cpnode/internal/policy"
 	"github.com/cpnode/cpnode/internal/topicconfig"
 	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/ops/policy"
 	"github.com/cpnode/cpnode/store"
 )
 

@@ -8,8 +8,8 @@ import (
 
 	"github.com/cpnode/cpnode/api/internal/protocol"
 	"github.com/cpnode/cpnode/api/wire"
-	"github.com/cpnode/cpnode/internal/policy"
 	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/ops/policy"
 	"github.com/cpnode/cpnode/raftnode"
 	"github.com/cpnode/cpnode/store"
 )

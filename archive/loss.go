@@ -8,9 +8,9 @@ import (
 	"os"
 	"slices"
 
+	"github.com/cpnode/cpnode/archive/filecheck"
 	"github.com/cpnode/cpnode/archive/internal/layout"
 	"github.com/cpnode/cpnode/archive/internal/replay"
-	"github.com/cpnode/cpnode/internal/filecheck"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/store"
 )

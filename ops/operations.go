@@ -1,6 +1,6 @@
 package ops
 
-import "github.com/cpnode/cpnode/internal/policy"
+import "github.com/cpnode/cpnode/ops/policy"
 
 // The table of all operations. Each entry has its Go types, name and summary, and then declares:
 //

@@ -6,7 +6,7 @@ import (
 	"reflect"
 	"slices"
 
-	"github.com/cpnode/cpnode/internal/policy"
+	"github.com/cpnode/cpnode/ops/policy"
 	"github.com/cpnode/cpnode/store"
 )
 

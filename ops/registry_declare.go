@@ -1,6 +1,6 @@
 package ops
 
-import "github.com/cpnode/cpnode/internal/policy"
+import "github.com/cpnode/cpnode/ops/policy"
 
 // This file has the vocabulary of the table in operations.go.
 

@@ -7,8 +7,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/cpnode/cpnode/internal/policy"
 	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/ops/policy"
 	"github.com/cpnode/cpnode/store"
 )
 

@@ -16,13 +16,13 @@ import (
 	"github.com/cpnode/cpnode/broker"
 	"github.com/cpnode/cpnode/broker/merge"
 	"github.com/cpnode/cpnode/internal/hostnet"
-	"github.com/cpnode/cpnode/internal/tableoverride"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/pruner"
 	"github.com/cpnode/cpnode/purger"
 	"github.com/cpnode/cpnode/raftnode"
 	"github.com/cpnode/cpnode/server/internal/storehealth"
+	"github.com/cpnode/cpnode/server/tableoverride"
 )
 
 // Config configures a Server. Start from DefaultConfig. The fields correspond to the keys of docs/configuration.md,

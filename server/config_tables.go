@@ -7,10 +7,10 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/cpnode/cpnode/internal/tableoverride"
 	"github.com/cpnode/cpnode/internal/textfile"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/registry/serde"
+	"github.com/cpnode/cpnode/server/tableoverride"
 	"github.com/cpnode/cpnode/tables"
 )
 

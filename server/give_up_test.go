@@ -9,8 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/cpnode/cpnode/api"
-	"github.com/cpnode/cpnode/internal/scrub"
 	"github.com/cpnode/cpnode/objectstore"
+	"github.com/cpnode/cpnode/scrub"
 	"github.com/cpnode/cpnode/test/testbed"
 )
 

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/api"
-	"github.com/cpnode/cpnode/internal/highwater"
+	"github.com/cpnode/cpnode/archive/highwater"
 	"github.com/cpnode/cpnode/internal/lograte"
 	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/objectstore"

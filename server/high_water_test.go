@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/cpnode/cpnode/api"
-	"github.com/cpnode/cpnode/internal/highwater"
+	"github.com/cpnode/cpnode/archive/highwater"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/server"
 	"github.com/cpnode/cpnode/store"

@@ -10,12 +10,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/cpnode/cpnode/api"
-	"github.com/cpnode/cpnode/internal/scrub"
-	"github.com/cpnode/cpnode/internal/tableoverride"
-	"github.com/cpnode/cpnode/internal/walk"
+	"github.com/cpnode/cpnode/archive/walk"
 	"github.com/cpnode/cpnode/jepsen/sim/simbucket"
 	"github.com/cpnode/cpnode/objectstore"
+	"github.com/cpnode/cpnode/scrub"
 	"github.com/cpnode/cpnode/server"
+	"github.com/cpnode/cpnode/server/tableoverride"
 	"github.com/cpnode/cpnode/tables"
 	"github.com/cpnode/cpnode/test/testbed"
 )

@@ -4,12 +4,12 @@ import (
 	"context"
 
 	"github.com/cpnode/cpnode/api"
-	"github.com/cpnode/cpnode/internal/scrub"
+	"github.com/cpnode/cpnode/archive/walk"
 	"github.com/cpnode/cpnode/internal/wake"
-	"github.com/cpnode/cpnode/internal/walk"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode"
+	"github.com/cpnode/cpnode/scrub"
 	"github.com/cpnode/cpnode/store"
 	"github.com/cpnode/cpnode/tables"
 )

@@ -11,7 +11,7 @@ import (
 
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/archive"
-	"github.com/cpnode/cpnode/internal/highwater"
+	"github.com/cpnode/cpnode/archive/highwater"
 	"github.com/cpnode/cpnode/raftnode"
 )
 

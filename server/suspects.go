@@ -5,10 +5,10 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/archive/walk"
 	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/internal/suspect"
 	"github.com/cpnode/cpnode/internal/wake"
-	"github.com/cpnode/cpnode/internal/walk"
 	"github.com/cpnode/cpnode/ops"
 )
 

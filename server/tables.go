@@ -10,13 +10,13 @@ import (
 
 	"github.com/cpnode/cpnode/access"
 	"github.com/cpnode/cpnode/api"
-	"github.com/cpnode/cpnode/internal/tableoverride"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode"
 	"github.com/cpnode/cpnode/registry"
 	"github.com/cpnode/cpnode/registry/serde"
 	"github.com/cpnode/cpnode/server/internal/storehealth"
+	"github.com/cpnode/cpnode/server/tableoverride"
 	"github.com/cpnode/cpnode/store"
 	"github.com/cpnode/cpnode/tables"
 )

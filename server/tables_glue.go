@@ -4,11 +4,11 @@ import (
 	"context"
 
 	"github.com/cpnode/cpnode/api"
-	"github.com/cpnode/cpnode/internal/highwater"
-	"github.com/cpnode/cpnode/internal/tableoverride"
+	"github.com/cpnode/cpnode/archive/highwater"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode"
 	"github.com/cpnode/cpnode/server/internal/glue"
+	"github.com/cpnode/cpnode/server/tableoverride"
 	"github.com/cpnode/cpnode/store"
 )
 

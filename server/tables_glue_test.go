@@ -7,9 +7,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/cpnode/cpnode/api"
-	"github.com/cpnode/cpnode/internal/tableoverride"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/server"
+	"github.com/cpnode/cpnode/server/tableoverride"
 	"github.com/cpnode/cpnode/test/fakeglue"
 	"github.com/cpnode/cpnode/test/testbed"
 )

@@ -13,8 +13,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/cpnode/cpnode/internal/localcluster"
 	"github.com/cpnode/cpnode/internal/loopback"
+	"github.com/cpnode/cpnode/server/localcluster"
 )
 
 // onKafka measures a cluster of Apache Kafka: the one that the previous work left, or a new one, whose script gets more

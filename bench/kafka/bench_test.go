@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/cpnode/cpnode/internal/procstat"
+	"github.com/cpnode/cpnode/bench/internal/procstat"
 	"github.com/cpnode/cpnode/objectstore/s3sim"
 )
 

@@ -17,8 +17,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/cpnode/cpnode/internal/localcluster"
 	"github.com/cpnode/cpnode/internal/sleep"
+	"github.com/cpnode/cpnode/server/localcluster"
 )
 
 // billLoad is a producer and a member of one group in each zone. No client.id names a zone.

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/cpnode/cpnode/internal/localcluster"
+	"github.com/cpnode/cpnode/server/localcluster"
 )
 
 // brokersWithoutDisks compares three nodes and three brokers with three nodes that are brokers too, and then shows what

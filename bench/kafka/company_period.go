@@ -8,8 +8,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/cpnode/cpnode/internal/localcluster"
 	"github.com/cpnode/cpnode/internal/sleep"
+	"github.com/cpnode/cpnode/server/localcluster"
 )
 
 // companyClock tells the clients and the watchers where the run is.

@@ -5,9 +5,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/cpnode/cpnode/internal/localcluster"
-	"github.com/cpnode/cpnode/internal/procstat"
+	"github.com/cpnode/cpnode/bench/internal/procstat"
 	"github.com/cpnode/cpnode/internal/sleep"
+	"github.com/cpnode/cpnode/server/localcluster"
 )
 
 // nodeUsage follows the memory and the CPU time of nodes through their restarts. Its methods may be called concurrently.

@@ -18,8 +18,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/cpnode/cpnode/internal/localcluster"
 	"github.com/cpnode/cpnode/internal/loopback"
+	"github.com/cpnode/cpnode/server/localcluster"
 )
 
 //go:embed sink

@@ -10,11 +10,11 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/cpnode/cpnode/internal/localcluster"
+	"github.com/cpnode/cpnode/bench/internal/procstat"
 	"github.com/cpnode/cpnode/internal/loopback"
-	"github.com/cpnode/cpnode/internal/procstat"
 	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/objectstore/s3sim"
+	"github.com/cpnode/cpnode/server/localcluster"
 )
 
 // memoryTarget is in MiB: the default bounds of the cache, requests, responses, fetch sessions and

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/cpnode/cpnode/internal/localcluster"
+	"github.com/cpnode/cpnode/server/localcluster"
 )
 
 // distance delays all traffic between nodes, through a proxy in front of each Raft port. Unlike a slow link it holds up no byte

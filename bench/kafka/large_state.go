@@ -12,8 +12,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/cpnode/cpnode/internal/localcluster"
 	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/server/localcluster"
 )
 
 // Merging leaves objects of this shape.

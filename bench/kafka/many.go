@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/cpnode/cpnode/internal/procstat"
+	"github.com/cpnode/cpnode/bench/internal/procstat"
 	"github.com/cpnode/cpnode/internal/sleep"
 )
 

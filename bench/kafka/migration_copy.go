@@ -12,7 +12,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/cpnode/cpnode/internal/localcluster"
+	"github.com/cpnode/cpnode/server/localcluster"
 )
 
 const copiedPartitions = 30

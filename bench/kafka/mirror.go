@@ -11,11 +11,11 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/archive"
-	"github.com/cpnode/cpnode/internal/localcluster"
 	"github.com/cpnode/cpnode/internal/loopback"
 	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/objectstore/s3sim"
+	"github.com/cpnode/cpnode/server/localcluster"
 )
 
 const (

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/cpnode/cpnode/internal/localcluster"
+	"github.com/cpnode/cpnode/server/localcluster"
 )
 
 // failoverPatience bounds the time for reading the whole stream from the restored node.

@@ -13,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/cpnode/cpnode/internal/procstat"
+	"github.com/cpnode/cpnode/bench/internal/procstat"
 	"github.com/cpnode/cpnode/objectstore/s3sim"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/tables"

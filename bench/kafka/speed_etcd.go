@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/bench/plane"
-	"github.com/cpnode/cpnode/internal/localcluster"
 	"github.com/cpnode/cpnode/internal/loopback"
+	"github.com/cpnode/cpnode/server/localcluster"
 )
 
 // speedEtcd is one line of `cpnode bench --peer etcd`, on nodes that --cpnode, --serve and --profile apply to.

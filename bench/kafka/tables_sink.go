@@ -15,7 +15,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/cpnode/cpnode/internal/localcluster"
+	"github.com/cpnode/cpnode/server/localcluster"
 )
 
 // sinkTuning gives the sink a task for each core, the large fetches that a bucket's latency needs, and commits that are frequent

@@ -6,10 +6,10 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/api"
-	children "github.com/cpnode/cpnode/internal/localcluster"
-	"github.com/cpnode/cpnode/internal/procstat"
+	"github.com/cpnode/cpnode/bench/internal/procstat"
 	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/ops"
+	children "github.com/cpnode/cpnode/server/localcluster"
 )
 
 // processes are three nodes that run this program or an earlier release, and an HTTP client for them.

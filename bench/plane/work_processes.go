@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/cpnode/cpnode/internal/procstat"
+	"github.com/cpnode/cpnode/bench/internal/procstat"
 	"github.com/cpnode/cpnode/internal/sleep"
 )
 

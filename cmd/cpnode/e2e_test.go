@@ -14,9 +14,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/demo"
-	nodes "github.com/cpnode/cpnode/internal/localcluster"
 	"github.com/cpnode/cpnode/internal/loopback"
 	"github.com/cpnode/cpnode/ops"
+	nodes "github.com/cpnode/cpnode/server/localcluster"
 )
 
 // The demo is the main job, told: it fails when any of what it tells does not hold.

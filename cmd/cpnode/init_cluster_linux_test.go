@@ -20,7 +20,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"github.com/cpnode/cpnode/internal/keyfiles"
-	"github.com/cpnode/cpnode/internal/localcluster"
+	"github.com/cpnode/cpnode/server/localcluster"
 )
 
 // initCluster is the folder of `cpnode init`, for hosts on loopback addresses that no other test has.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/demo"
-	nodes "github.com/cpnode/cpnode/internal/localcluster"
+	nodes "github.com/cpnode/cpnode/server/localcluster"
 	"github.com/cpnode/cpnode/store"
 )
 

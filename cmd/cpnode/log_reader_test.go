@@ -15,8 +15,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/console"
-	nodes "github.com/cpnode/cpnode/internal/localcluster"
 	"github.com/cpnode/cpnode/ops"
+	nodes "github.com/cpnode/cpnode/server/localcluster"
 )
 
 // logTo starts a node whose log goes into a pipe, of which the result is the other end.

@@ -18,8 +18,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	nodes "github.com/cpnode/cpnode/internal/localcluster"
 	"github.com/cpnode/cpnode/internal/loopback"
+	nodes "github.com/cpnode/cpnode/server/localcluster"
 )
 
 // testPrometheus has a Prometheus scrape the cluster with the shipped configuration:

@@ -16,7 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	nodes "github.com/cpnode/cpnode/internal/localcluster"
+	nodes "github.com/cpnode/cpnode/server/localcluster"
 	"github.com/cpnode/cpnode/test/releases"
 )
 

@@ -11,7 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	nodes "github.com/cpnode/cpnode/internal/localcluster"
+	nodes "github.com/cpnode/cpnode/server/localcluster"
 	"github.com/cpnode/cpnode/test/releases"
 )
 

@@ -15,7 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 
-	nodes "github.com/cpnode/cpnode/internal/localcluster"
+	nodes "github.com/cpnode/cpnode/server/localcluster"
 )
 
 // The administrator in the data of every release.

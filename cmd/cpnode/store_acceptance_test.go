@@ -21,9 +21,9 @@ import (
 	"github.com/cpnode/cpnode/cmd/cpnode/config"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/acceptance"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/command/storecheck"
-	"github.com/cpnode/cpnode/internal/localcluster"
 	"github.com/cpnode/cpnode/objectstore/s3sim"
 	"github.com/cpnode/cpnode/server"
+	"github.com/cpnode/cpnode/server/localcluster"
 )
 
 // runAcceptance omits the load, which store_load_test.go covers. test/stores/acceptance runs the whole command.

@@ -16,11 +16,11 @@ import (
 
 	"github.com/cpnode/cpnode/cmd/cpnode/config"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/command/storecheck"
-	"github.com/cpnode/cpnode/internal/localcluster"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/objectstore/s3sim"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/server"
+	"github.com/cpnode/cpnode/server/localcluster"
 )
 
 var shortLoad = storecheck.Workload{BytesPerSecond: 1e6, Duration: 2 * time.Second}

@@ -13,9 +13,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	nodes "github.com/cpnode/cpnode/internal/localcluster"
 	"github.com/cpnode/cpnode/internal/loopback"
 	"github.com/cpnode/cpnode/ops"
+	nodes "github.com/cpnode/cpnode/server/localcluster"
 )
 
 func startWithTrash(t *testing.T, flags ...string) (n *child, endpoints string) {

@@ -14,8 +14,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	nodes "github.com/cpnode/cpnode/internal/localcluster"
 	"github.com/cpnode/cpnode/ops"
+	nodes "github.com/cpnode/cpnode/server/localcluster"
 	"github.com/cpnode/cpnode/test/nextrelease"
 )
 

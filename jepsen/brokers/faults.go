@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/cpnode/cpnode/internal/localcluster"
 	"github.com/cpnode/cpnode/jepsen/checker"
 	"github.com/cpnode/cpnode/jepsen/cluster"
 	"github.com/cpnode/cpnode/jepsen/nemesis"
+	"github.com/cpnode/cpnode/server/localcluster"
 	"github.com/cpnode/cpnode/test/must"
 )
 

@@ -3,7 +3,7 @@ package cluster
 import (
 	"os"
 
-	"github.com/cpnode/cpnode/internal/localcluster"
+	"github.com/cpnode/cpnode/server/localcluster"
 )
 
 const hangVar = "CPNODE_FAULT_HANG_FILE"

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/cpnode/cpnode/internal/localcluster"
 	"github.com/cpnode/cpnode/jepsen/network"
+	"github.com/cpnode/cpnode/server/localcluster"
 )
 
 // What a build with the tag faults takes from its environment; see cmd/cpnode.

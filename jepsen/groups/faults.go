@@ -12,11 +12,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"github.com/cpnode/cpnode/internal/localcluster"
 	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/jepsen/cluster"
 	"github.com/cpnode/cpnode/jepsen/groups/verify"
 	"github.com/cpnode/cpnode/jepsen/runner"
+	"github.com/cpnode/cpnode/server/localcluster"
 	"github.com/cpnode/cpnode/test/must"
 )
 

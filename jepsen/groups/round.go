@@ -9,9 +9,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/cpnode/cpnode/internal/localcluster"
 	"github.com/cpnode/cpnode/jepsen/groups/verify"
 	"github.com/cpnode/cpnode/jepsen/report"
+	"github.com/cpnode/cpnode/server/localcluster"
 	"github.com/cpnode/cpnode/test/must"
 )
 

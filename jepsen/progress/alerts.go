@@ -1,8 +1,8 @@
 package progress
 
 import (
-	"github.com/cpnode/cpnode/internal/localcluster"
 	"github.com/cpnode/cpnode/jepsen/progress/verify"
+	"github.com/cpnode/cpnode/server/localcluster"
 )
 
 // The alerts of deploy/prometheus/rules.yml that can name a sick broker.

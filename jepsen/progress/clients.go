@@ -15,10 +15,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/cpnode/cpnode/internal/localcluster"
 	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/jepsen/progress/verify"
 	"github.com/cpnode/cpnode/jepsen/runtimes"
+	"github.com/cpnode/cpnode/server/localcluster"
 	"github.com/cpnode/cpnode/test/must"
 )
 

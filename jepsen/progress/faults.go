@@ -4,10 +4,10 @@ import (
 	"context"
 	"slices"
 
-	"github.com/cpnode/cpnode/internal/localcluster"
 	"github.com/cpnode/cpnode/jepsen/nemesis"
 	"github.com/cpnode/cpnode/jepsen/progress/verify"
 	"github.com/cpnode/cpnode/jepsen/runner"
+	"github.com/cpnode/cpnode/server/localcluster"
 	"github.com/cpnode/cpnode/test/must"
 )
 

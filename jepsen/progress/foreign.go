@@ -7,7 +7,7 @@ import (
 	"os/exec"
 	"sync/atomic"
 
-	"github.com/cpnode/cpnode/internal/localcluster"
+	"github.com/cpnode/cpnode/server/localcluster"
 	"github.com/cpnode/cpnode/test/must"
 )
 

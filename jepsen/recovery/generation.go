@@ -11,8 +11,8 @@ import (
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/archive"
 	"github.com/cpnode/cpnode/cmd/cpnode/restore"
-	"github.com/cpnode/cpnode/internal/localcluster"
 	"github.com/cpnode/cpnode/jepsen/cluster"
+	"github.com/cpnode/cpnode/server/localcluster"
 	"github.com/cpnode/cpnode/store"
 	"github.com/cpnode/cpnode/test/must"
 )

@@ -10,9 +10,9 @@ package recovery
 import (
 	"context"
 
-	"github.com/cpnode/cpnode/internal/localcluster"
 	"github.com/cpnode/cpnode/jepsen/nemesis"
 	"github.com/cpnode/cpnode/jepsen/runner"
+	"github.com/cpnode/cpnode/server/localcluster"
 )
 
 // Workload is this package's row of the runner's table.

@@ -11,7 +11,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/cpnode/cpnode/internal/localcluster"
 	"github.com/cpnode/cpnode/internal/loopback"
 	"github.com/cpnode/cpnode/internal/topicname"
 	"github.com/cpnode/cpnode/jepsen/cluster"
@@ -19,6 +18,7 @@ import (
 	"github.com/cpnode/cpnode/jepsen/report"
 	"github.com/cpnode/cpnode/jepsen/runner"
 	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/server/localcluster"
 	"github.com/cpnode/cpnode/store"
 	"github.com/cpnode/cpnode/test/must"
 )

@@ -57,10 +57,10 @@ var simulatedBugs = []mutation.Row{
 	{"simulated: a rejection hides the unknown outcome of the commit before it", "broker/internal/write/commit.go",
 		"\t\tcase !unknown:", "\t\tcase !unknown || (inline && isInlineRejection(err)):",
 		withFeature("unknown-commits", "a record is doubled")},
-	{"simulated: giving up records drops the markers of aborted transactions", "internal/scrub/give_up.go",
+	{"simulated: giving up records drops the markers of aborted transactions", "scrub/give_up.go",
 		"abortedBy[first]; isMarker {", "abortedBy[first]; isMarker && producer < 0 {",
 		withFeature("give-up,transactions", compactionverify.OldCompacted+"|"+compactionverify.LostValue+"|a committed record has no row")},
-	{"simulated: giving up records drops the intact batches behind a corrupt one", "internal/scrub/finding.go",
+	{"simulated: giving up records drops the intact batches behind a corrupt one", "scrub/finding.go",
 		"return salvaged{row, front, back}", "return salvaged{row, front, recordbatch.Part{Batches: back.Batches[:0]}}",
 		withFeature("give-up", "intact records would be given up")},
 	{"simulated: a fenced producer gets its successor's epoch", "ops/transactions_init_producer.go",
@@ -70,7 +70,7 @@ var simulatedBugs = []mutation.Row{
 		"b.writer.Close(ctx)", "b.writer.Close(b.ctx)", withFeature("clean-shutdown", "a shutdown during an outage takes too long")},
 	{"simulated: a broker skips its drain unless it expects a standby", "broker/drain.go", "if isLast && !b.expectsStandby.Load() {",
 		"if isLast || !b.expectsStandby.Load() {", withFeature("clean-shutdown", "has skipped its drain")},
-	{"simulated: giving up records ignores a rejected row", "internal/scrub/give_up.go",
+	{"simulated: giving up records ignores a rejected row", "scrub/give_up.go",
 		"if b.Error == ops.None {", "if b.Error == ops.None || len(rows) > 0 {", withFeature("give-up", "give-up reports success")},
 }
 

@@ -8,11 +8,11 @@ import (
 	"sync"
 	"time"
 
-	"github.com/cpnode/cpnode/internal/localcluster"
 	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/jepsen/report"
 	"github.com/cpnode/cpnode/jepsen/shares/verify"
 	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/server/localcluster"
 	"github.com/cpnode/cpnode/test/must"
 )
 

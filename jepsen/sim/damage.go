@@ -8,12 +8,12 @@ import (
 
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/archive"
-	"github.com/cpnode/cpnode/internal/scrub"
-	"github.com/cpnode/cpnode/internal/walk"
+	"github.com/cpnode/cpnode/archive/walk"
 	"github.com/cpnode/cpnode/jepsen/sim/mix"
 	"github.com/cpnode/cpnode/jepsen/sim/simbucket"
 	"github.com/cpnode/cpnode/jepsen/spoil"
 	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/scrub"
 	"github.com/cpnode/cpnode/tables"
 	"github.com/cpnode/cpnode/test/must"
 )

@@ -11,12 +11,12 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/api"
-	"github.com/cpnode/cpnode/internal/scrub"
-	"github.com/cpnode/cpnode/internal/walk"
+	"github.com/cpnode/cpnode/archive/walk"
 	"github.com/cpnode/cpnode/jepsen/sim/simbucket"
 	"github.com/cpnode/cpnode/jepsen/spoil"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/scrub"
 	"github.com/cpnode/cpnode/test/must"
 )
 

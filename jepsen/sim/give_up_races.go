@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/api"
-	"github.com/cpnode/cpnode/internal/scrub"
 	"github.com/cpnode/cpnode/jepsen/spoil"
 	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/scrub"
 	"github.com/cpnode/cpnode/test/must"
 )
 

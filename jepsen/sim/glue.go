@@ -18,10 +18,10 @@ import (
 	"github.com/cpnode/cpnode/archive"
 	"github.com/cpnode/cpnode/internal/hostnet"
 	"github.com/cpnode/cpnode/internal/sleep"
-	"github.com/cpnode/cpnode/internal/tableoverride"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode"
 	"github.com/cpnode/cpnode/server"
+	"github.com/cpnode/cpnode/server/tableoverride"
 	"github.com/cpnode/cpnode/test/fakeglue"
 	"github.com/cpnode/cpnode/test/must"
 )

@@ -6,13 +6,13 @@ import (
 
 	"github.com/cpnode/cpnode/broker"
 	"github.com/cpnode/cpnode/broker/group"
-	"github.com/cpnode/cpnode/internal/tableoverride"
 	"github.com/cpnode/cpnode/jepsen/groups"
 	"github.com/cpnode/cpnode/jepsen/kafka"
 	"github.com/cpnode/cpnode/jepsen/shares"
 	"github.com/cpnode/cpnode/jepsen/sim/mix"
 	"github.com/cpnode/cpnode/jepsen/sim/simbucket"
 	"github.com/cpnode/cpnode/server"
+	"github.com/cpnode/cpnode/server/tableoverride"
 	"github.com/cpnode/cpnode/tables"
 )
 

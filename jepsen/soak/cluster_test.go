@@ -15,9 +15,9 @@ import (
 
 	"github.com/cpnode/cpnode/archive"
 	"github.com/cpnode/cpnode/internal/sleep"
-	"github.com/cpnode/cpnode/internal/tableoverride"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/server"
+	"github.com/cpnode/cpnode/server/tableoverride"
 	"github.com/cpnode/cpnode/tables"
 	"github.com/cpnode/cpnode/test/must"
 	"github.com/cpnode/cpnode/test/simtime"

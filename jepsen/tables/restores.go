@@ -13,11 +13,11 @@ import (
 
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/archive"
-	"github.com/cpnode/cpnode/internal/localcluster"
 	"github.com/cpnode/cpnode/jepsen/cluster"
 	"github.com/cpnode/cpnode/objectstore/s3sim"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode/datadir"
+	"github.com/cpnode/cpnode/server/localcluster"
 	"github.com/cpnode/cpnode/store"
 	"github.com/cpnode/cpnode/test/must"
 )

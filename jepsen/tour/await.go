@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/api"
-	"github.com/cpnode/cpnode/internal/localcluster"
+	"github.com/cpnode/cpnode/server/localcluster"
 	"github.com/cpnode/cpnode/test/must"
 )
 

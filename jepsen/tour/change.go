@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/cpnode/cpnode/internal/localcluster"
+	"github.com/cpnode/cpnode/server/localcluster"
 	"github.com/cpnode/cpnode/test/must"
 )
 

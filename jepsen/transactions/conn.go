@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/cpnode/cpnode/internal/localcluster"
+	"github.com/cpnode/cpnode/server/localcluster"
 )
 
 const requestTimeout = 10 * time.Second

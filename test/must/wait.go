@@ -5,8 +5,8 @@ import (
 	"errors"
 	"time"
 
-	"github.com/cpnode/cpnode/internal/localcluster"
 	"github.com/cpnode/cpnode/internal/sleep"
+	"github.com/cpnode/cpnode/server/localcluster"
 )
 
 // Sleep fails the scenario if ctx ends first.

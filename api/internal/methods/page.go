@@ -6,8 +6,8 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/cpnode/cpnode/internal/policy"
 	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/ops/policy"
 	"github.com/cpnode/cpnode/store"
 )
 

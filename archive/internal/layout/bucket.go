@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/cpnode/cpnode/internal/walk"
+	"github.com/cpnode/cpnode/archive/walk"
 	"github.com/cpnode/cpnode/objectstore"
 )
 

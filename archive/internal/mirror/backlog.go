@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/archive/internal/replay"
-	"github.com/cpnode/cpnode/internal/walk"
+	"github.com/cpnode/cpnode/archive/walk"
 	"github.com/cpnode/cpnode/store"
 )
 

@@ -5,7 +5,7 @@ import (
 	"io"
 	"sync"
 
-	"github.com/cpnode/cpnode/internal/walk"
+	"github.com/cpnode/cpnode/archive/walk"
 	"github.com/cpnode/cpnode/ops"
 )
 

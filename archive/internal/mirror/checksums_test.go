@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/cpnode/cpnode/internal/walk"
+	"github.com/cpnode/cpnode/archive/walk"
 )
 
 func TestBlockSumsVerifyEveryByteOfARange(t *testing.T) {

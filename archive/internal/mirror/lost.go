@@ -5,7 +5,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/cpnode/cpnode/internal/walk"
+	"github.com/cpnode/cpnode/archive/walk"
 	"github.com/cpnode/cpnode/store"
 )
 

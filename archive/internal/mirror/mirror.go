@@ -31,9 +31,9 @@ import (
 
 	"github.com/cpnode/cpnode/archive/internal/layout"
 	"github.com/cpnode/cpnode/archive/internal/replay"
+	"github.com/cpnode/cpnode/archive/walk"
 	"github.com/cpnode/cpnode/internal/backoff"
 	"github.com/cpnode/cpnode/internal/sleep"
-	"github.com/cpnode/cpnode/internal/walk"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/store"
 )

@@ -5,8 +5,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/cpnode/cpnode/archive/walk"
 	"github.com/cpnode/cpnode/internal/sleep"
-	"github.com/cpnode/cpnode/internal/walk"
 )
 
 const progressInterval = 10 * time.Second

@@ -13,9 +13,9 @@ import (
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/sync/semaphore"
 
+	"github.com/cpnode/cpnode/archive/walk"
 	"github.com/cpnode/cpnode/internal/backoff"
 	"github.com/cpnode/cpnode/internal/storestall"
-	"github.com/cpnode/cpnode/internal/walk"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/store"
 )

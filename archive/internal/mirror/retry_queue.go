@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/cpnode/cpnode/internal/walk"
+	"github.com/cpnode/cpnode/archive/walk"
 )
 
 // maxRetriedLosses limits how many lost objects are remembered and retried before the next sweep, which retries all lost objects.

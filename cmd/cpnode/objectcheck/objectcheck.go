@@ -13,8 +13,8 @@ import (
 
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/archive"
+	"github.com/cpnode/cpnode/archive/highwater"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/listing"
-	"github.com/cpnode/cpnode/internal/highwater"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/purger"

@@ -6,7 +6,7 @@ import (
 	"path"
 	"strings"
 
-	"github.com/cpnode/cpnode/internal/walk"
+	"github.com/cpnode/cpnode/archive/walk"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/tables"
 )

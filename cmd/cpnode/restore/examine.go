@@ -8,9 +8,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/cpnode/cpnode/internal/scrub"
-	"github.com/cpnode/cpnode/internal/walk"
+	"github.com/cpnode/cpnode/archive/walk"
 	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/scrub"
 	"github.com/cpnode/cpnode/store"
 	"github.com/cpnode/cpnode/tables"
 )

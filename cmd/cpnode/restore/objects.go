@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/cpnode/cpnode/internal/filecheck"
+	"github.com/cpnode/cpnode/archive/filecheck"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/raftnode/datadir"
 	"github.com/cpnode/cpnode/store"

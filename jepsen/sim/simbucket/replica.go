@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/cpnode/cpnode/internal/storeprobe"
+	"github.com/cpnode/cpnode/archive/storeprobe"
 	"github.com/cpnode/cpnode/objectstore"
 )
 

@@ -5,9 +5,9 @@ import (
 	"sync"
 	"time"
 
+	"github.com/cpnode/cpnode/archive/storeprobe"
+	"github.com/cpnode/cpnode/archive/walk"
 	"github.com/cpnode/cpnode/internal/outlier"
-	"github.com/cpnode/cpnode/internal/storeprobe"
-	"github.com/cpnode/cpnode/internal/walk"
 	"github.com/cpnode/cpnode/objectstore"
 )
 

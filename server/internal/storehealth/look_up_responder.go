@@ -5,7 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 
-	"github.com/cpnode/cpnode/internal/storeprobe"
+	"github.com/cpnode/cpnode/archive/storeprobe"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/raftnode"
 )

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/cpnode/cpnode/archive/storeprobe"
 	"github.com/cpnode/cpnode/internal/outlier"
-	"github.com/cpnode/cpnode/internal/storeprobe"
 	"github.com/cpnode/cpnode/internal/storestall"
 	"github.com/cpnode/cpnode/objectstore"
 )

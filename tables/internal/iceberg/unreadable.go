@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/cpnode/cpnode/internal/walk"
+	"github.com/cpnode/cpnode/archive/walk"
 )
 
 // download retries a request that reads a file. If the request keeps failing, download diagnoses the failure, and returns a *Damage if the

@@ -1,7 +1,7 @@
 package ops
 
 import (
-	"github.com/cpnode/cpnode/internal/policy"
+	"github.com/cpnode/cpnode/ops/policy"
 	"github.com/cpnode/cpnode/store"
 )
 

@@ -13,8 +13,8 @@ import (
 	"github.com/cpnode/cpnode/cmd/cpnode/config"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/demo"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/settings"
-	"github.com/cpnode/cpnode/internal/storelocation"
 	"github.com/cpnode/cpnode/objectstore"
+	"github.com/cpnode/cpnode/objectstore/storelocation"
 )
 
 // Location is a new random prefix in one of the user's object stores.

@@ -10,9 +10,9 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/demo"
-	"github.com/cpnode/cpnode/internal/localcluster"
 	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/objectstore"
+	"github.com/cpnode/cpnode/server/localcluster"
 )
 
 // step is one procedure. Once the cluster exists, [run.verify] follows each step, within the same timeout.

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/cpnode/cpnode/api"
-	"github.com/cpnode/cpnode/internal/localcluster"
+	"github.com/cpnode/cpnode/server/localcluster"
 )
 
 func (s *runner) awaitArchive(ctx context.Context) error {

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/archive"
+	"github.com/cpnode/cpnode/archive/storeprobe"
 	"github.com/cpnode/cpnode/internal/sleep"
-	"github.com/cpnode/cpnode/internal/storeprobe"
 	"github.com/cpnode/cpnode/objectstore"
 )
 

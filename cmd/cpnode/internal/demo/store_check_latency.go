@@ -9,7 +9,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/cpnode/cpnode/internal/storeprobe"
+	"github.com/cpnode/cpnode/archive/storeprobe"
 	"github.com/cpnode/cpnode/objectstore"
 )
 

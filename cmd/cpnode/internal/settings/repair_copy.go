@@ -7,8 +7,8 @@ import (
 
 	"github.com/cpnode/cpnode/cmd/cpnode/config"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/cli"
-	"github.com/cpnode/cpnode/internal/storelocation"
 	"github.com/cpnode/cpnode/objectstore"
+	"github.com/cpnode/cpnode/objectstore/storelocation"
 )
 
 // OpenRepairCopy returns the copy from which a node repairs objects, or nil if none is configured. It makes no request, so that a node

@@ -11,17 +11,17 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/archive/storeprobe"
+	"github.com/cpnode/cpnode/archive/walk"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/cli"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/connection"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/damage"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/guard"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/output"
-	"github.com/cpnode/cpnode/internal/scrub"
-	"github.com/cpnode/cpnode/internal/storeprobe"
 	"github.com/cpnode/cpnode/internal/storeretry"
-	"github.com/cpnode/cpnode/internal/walk"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/scrub"
 )
 
 // giveUpResult is the output of files give-up.

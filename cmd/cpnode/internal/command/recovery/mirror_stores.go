@@ -12,8 +12,8 @@ import (
 	"github.com/cpnode/cpnode/cmd/cpnode/config"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/cli"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/settings"
-	"github.com/cpnode/cpnode/internal/storelocation"
 	"github.com/cpnode/cpnode/objectstore"
+	"github.com/cpnode/cpnode/objectstore/storelocation"
 )
 
 // mirrorStores are the configurations of a mirror's two sides.

@@ -8,16 +8,16 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/cpnode/cpnode/archive/walk"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/cli"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/connection"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/damage"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/output"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/settings"
-	"github.com/cpnode/cpnode/internal/scrub"
-	"github.com/cpnode/cpnode/internal/storelocation"
 	"github.com/cpnode/cpnode/internal/storeretry"
-	"github.com/cpnode/cpnode/internal/walk"
 	"github.com/cpnode/cpnode/objectstore"
+	"github.com/cpnode/cpnode/objectstore/storelocation"
+	"github.com/cpnode/cpnode/scrub"
 )
 
 // repairFlags are the command line of archive repair, without the keys of the cluster's store.

@@ -13,7 +13,7 @@ import (
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/cli"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/output"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/settings"
-	"github.com/cpnode/cpnode/internal/storelocation"
+	"github.com/cpnode/cpnode/objectstore/storelocation"
 )
 
 const (

@@ -12,7 +12,7 @@ import (
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/output"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/settings"
 	"github.com/cpnode/cpnode/cmd/cpnode/restore"
-	"github.com/cpnode/cpnode/internal/scrub"
+	"github.com/cpnode/cpnode/scrub"
 )
 
 func archiveVerifyCommand() *cobra.Command {

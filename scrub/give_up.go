@@ -11,10 +11,10 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/archive/walk"
 	"github.com/cpnode/cpnode/internal/recordbatch"
 	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/internal/txnmarker"
-	"github.com/cpnode/cpnode/internal/walk"
 	"github.com/cpnode/cpnode/ops"
 )
 

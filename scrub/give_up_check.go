@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"github.com/cpnode/cpnode/api"
-	"github.com/cpnode/cpnode/internal/walk"
+	"github.com/cpnode/cpnode/archive/walk"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
 )

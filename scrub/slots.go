@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/cpnode/cpnode/internal/walk"
+	"github.com/cpnode/cpnode/archive/walk"
 	"github.com/cpnode/cpnode/store"
 )
 

@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 
 	"github.com/cpnode/cpnode/api"
-	"github.com/cpnode/cpnode/internal/walk"
+	"github.com/cpnode/cpnode/archive/walk"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"

@@ -31,11 +31,11 @@ linters:
             - {pkg: github.com/cpnode/cpnode/cmd, desc: it is further up}
             - {pkg: github.com/hashicorp/raft, desc: the state does not know how entries come}
             - {pkg: math/rand, desc: all nodes must come to the same state}
-            - {pkg: github.com/cpnode/cpnode/internal/backoff, desc: all nodes must come to the same state}
+            - {pkg: github.com/cpnode/cpnode/internal/base/backoff, desc: all nodes must come to the same state}
         engine:
           files: ["${base-path}/store/internal/**.go"]
           list-mode: lax
-          allow: [github.com/cpnode/cpnode/store/internal, github.com/cpnode/cpnode/internal/durable]
+          allow: [github.com/cpnode/cpnode/store/internal, github.com/cpnode/cpnode/internal/base/durable]
           deny:
             - {pkg: github.com/cpnode/cpnode, desc: the storage engine does not know the tables}
         product:
@@ -58,7 +58,7 @@ linters:
             - {pkg: github.com/hashicorp/raft, desc: an operation does not know how entries come}
             - {pkg: go.etcd.io/bbolt, desc: only store touches the file}
             - {pkg: math/rand, desc: all nodes must come to the same state}
-            - {pkg: github.com/cpnode/cpnode/internal/backoff, desc: all nodes must come to the same state}
+            - {pkg: github.com/cpnode/cpnode/internal/base/backoff, desc: all nodes must come to the same state}
         fsm:
           files: ["${base-path}/fsm/**.go", "!$test"]
           deny:
@@ -67,7 +67,7 @@ linters:
             - {pkg: github.com/cpnode/cpnode/cmd, desc: it is further up}
             - {pkg: go.etcd.io/bbolt, desc: only store touches the file}
             - {pkg: math/rand, desc: all nodes must come to the same state}
-            - {pkg: github.com/cpnode/cpnode/internal/backoff, desc: all nodes must come to the same state}
+            - {pkg: github.com/cpnode/cpnode/internal/base/backoff, desc: all nodes must come to the same state}
         raftnode:
           files: ["${base-path}/raftnode/**.go", "!$test"]
           deny:
@@ -143,7 +143,7 @@ linters:
         objectstore:
           files: ["${base-path}/objectstore/*.go", "!$test"]
           list-mode: lax
-          allow: [github.com/cpnode/cpnode/objectstore/internal, github.com/cpnode/cpnode/internal/textfile, github.com/cpnode/cpnode/internal/configerr, github.com/cpnode/cpnode/internal/durable, github.com/cpnode/cpnode/internal/owner, github.com/cpnode/cpnode/internal/storestall, github.com/cpnode/cpnode/internal/downlink, github.com/cpnode/cpnode/internal/suspect]
+          allow: [github.com/cpnode/cpnode/objectstore/internal, github.com/cpnode/cpnode/internal/base/textfile, github.com/cpnode/cpnode/internal/base/configerr, github.com/cpnode/cpnode/internal/base/durable, github.com/cpnode/cpnode/internal/base/owner, github.com/cpnode/cpnode/internal/storeio/storestall, github.com/cpnode/cpnode/internal/storeio/downlink, github.com/cpnode/cpnode/internal/storeio/suspect]
           deny:
             - {pkg: github.com/cpnode/cpnode, desc: object stores know nothing of the control plane}
         leaves:
@@ -186,7 +186,7 @@ linters:
         highwater:
           files: ["${base-path}/archive/highwater/**", "!$test"]
           list-mode: lax
-          allow: [github.com/cpnode/cpnode/internal/longlock, github.com/cpnode/cpnode/objectstore, github.com/cpnode/cpnode/ops,
+          allow: [github.com/cpnode/cpnode/internal/base/longlock, github.com/cpnode/cpnode/objectstore, github.com/cpnode/cpnode/ops,
             github.com/cpnode/cpnode/store]
           deny:
             - {pkg: github.com/cpnode/cpnode, desc: the mark needs only the object store and the state}
@@ -246,13 +246,13 @@ linters:
           list-mode: lax
           allow:
             - github.com/cpnode/cpnode/api/internal/direct$
-            - github.com/cpnode/cpnode/internal/packedint
-            - github.com/cpnode/cpnode/internal/spelling
+            - github.com/cpnode/cpnode/internal/base/packedint
+            - github.com/cpnode/cpnode/internal/base/spelling
           deny:
             - {pkg: github.com/cpnode/cpnode, desc: the codec stands alone}
     errcheck:
       exclude-functions:
-        - github.com/cpnode/cpnode/internal/sleep.For # a loop that looks at its context
+        - github.com/cpnode/cpnode/internal/base/sleep.For # a loop that looks at its context
         - fmt.Fprint
         - fmt.Fprintf
         - fmt.Fprintln

@@ -11,7 +11,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/cpnode/cpnode/access/oauth"
-	"github.com/cpnode/cpnode/internal/lograte"
+	"github.com/cpnode/cpnode/internal/base/lograte"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 )

@@ -5,7 +5,7 @@ import (
 	"net/url"
 
 	"github.com/cpnode/cpnode/api/internal/protocol"
-	"github.com/cpnode/cpnode/internal/compression"
+	"github.com/cpnode/cpnode/internal/net/compression"
 	"github.com/cpnode/cpnode/ops"
 )
 

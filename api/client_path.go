@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/api/internal/protocol"
-	"github.com/cpnode/cpnode/internal/sleep"
-	"github.com/cpnode/cpnode/internal/wake"
+	"github.com/cpnode/cpnode/internal/base/sleep"
+	"github.com/cpnode/cpnode/internal/base/wake"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode"
 )

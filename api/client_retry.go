@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/api/internal/protocol"
-	"github.com/cpnode/cpnode/internal/backoff"
+	"github.com/cpnode/cpnode/internal/base/backoff"
 	"github.com/cpnode/cpnode/ops"
 )
 

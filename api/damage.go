@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/cpnode/cpnode/internal/problem"
-	"github.com/cpnode/cpnode/internal/words"
+	"github.com/cpnode/cpnode/internal/base/words"
+	"github.com/cpnode/cpnode/internal/health/problem"
 	"github.com/cpnode/cpnode/store"
 )
 

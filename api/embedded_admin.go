@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/api/internal/protocol"
-	"github.com/cpnode/cpnode/internal/problem"
+	"github.com/cpnode/cpnode/internal/health/problem"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/ops/policy"
 	"github.com/cpnode/cpnode/raftnode"

@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/cpnode/cpnode/api/wire"
-	"github.com/cpnode/cpnode/internal/outlier"
+	"github.com/cpnode/cpnode/internal/health/outlier"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/test/simtime"
 )

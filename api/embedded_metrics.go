@@ -7,7 +7,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
 	"github.com/cpnode/cpnode/api/internal/protocol"
-	"github.com/cpnode/cpnode/internal/budget"
+	"github.com/cpnode/cpnode/internal/base/budget"
 	"github.com/cpnode/cpnode/ops"
 )
 

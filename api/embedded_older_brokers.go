@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/api/sessions"
-	"github.com/cpnode/cpnode/internal/problem"
-	"github.com/cpnode/cpnode/internal/sleep"
+	"github.com/cpnode/cpnode/internal/base/sleep"
+	"github.com/cpnode/cpnode/internal/health/problem"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode"
 )

@@ -3,7 +3,7 @@ package api
 import (
 	"sync/atomic"
 
-	"github.com/cpnode/cpnode/internal/nodebytes"
+	"github.com/cpnode/cpnode/internal/net/nodebytes"
 	"github.com/cpnode/cpnode/ops"
 )
 

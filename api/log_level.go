@@ -16,7 +16,7 @@ import (
 	"github.com/cpnode/cpnode/access"
 	"github.com/cpnode/cpnode/api/internal/protocol"
 	"github.com/cpnode/cpnode/api/wire"
-	"github.com/cpnode/cpnode/internal/loglevel"
+	"github.com/cpnode/cpnode/internal/base/loglevel"
 	"github.com/cpnode/cpnode/ops"
 )
 

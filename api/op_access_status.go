@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/cpnode/cpnode/access"
-	"github.com/cpnode/cpnode/internal/nodenote"
+	"github.com/cpnode/cpnode/internal/health/nodenote"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode"
 )

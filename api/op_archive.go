@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/cpnode/cpnode/internal/problem"
+	"github.com/cpnode/cpnode/internal/health/problem"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 )

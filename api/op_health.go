@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/cpnode/cpnode/internal/problem"
+	"github.com/cpnode/cpnode/internal/health/problem"
 )
 
 // Severity indicates how serious a finding is.

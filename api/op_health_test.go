@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/cpnode/cpnode/internal/problem"
+	"github.com/cpnode/cpnode/internal/health/problem"
 	"github.com/cpnode/cpnode/ops"
 )
 

@@ -3,8 +3,8 @@ package api
 import (
 	"slices"
 
-	"github.com/cpnode/cpnode/internal/outlier"
-	"github.com/cpnode/cpnode/internal/problem"
+	"github.com/cpnode/cpnode/internal/health/outlier"
+	"github.com/cpnode/cpnode/internal/health/problem"
 	"github.com/cpnode/cpnode/ops"
 )
 

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/cpnode/cpnode/access"
-	"github.com/cpnode/cpnode/internal/topicconfig"
+	"github.com/cpnode/cpnode/internal/kafka/topicconfig"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/ops/policy"
 	"github.com/cpnode/cpnode/store"

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/cpnode/cpnode/internal/wake"
+	"github.com/cpnode/cpnode/internal/base/wake"
 	"github.com/cpnode/cpnode/ops"
 )
 

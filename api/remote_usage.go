@@ -4,7 +4,7 @@ import (
 	"encoding/json"
 
 	"github.com/cpnode/cpnode/api/console"
-	"github.com/cpnode/cpnode/internal/release"
+	"github.com/cpnode/cpnode/internal/base/release"
 	"github.com/cpnode/cpnode/ops"
 )
 

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/cpnode/cpnode/internal/outlier"
+	"github.com/cpnode/cpnode/internal/health/outlier"
 	"github.com/cpnode/cpnode/ops"
 )
 

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/cpnode/cpnode/api/internal/protocol"
-	"github.com/cpnode/cpnode/internal/compression"
+	"github.com/cpnode/cpnode/internal/net/compression"
 	"github.com/cpnode/cpnode/ops"
 )
 

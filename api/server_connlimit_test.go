@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/cpnode/cpnode/api/internal/protocol"
-	"github.com/cpnode/cpnode/internal/connlimit"
+	"github.com/cpnode/cpnode/internal/net/connlimit"
 )
 
 // Watches are not taken for idle at a port that is full, whichever version of HTTP they speak.

@@ -12,7 +12,7 @@ import (
 
 	"github.com/cpnode/cpnode/archive/internal/layout"
 	"github.com/cpnode/cpnode/archive/internal/replay"
-	"github.com/cpnode/cpnode/internal/storeretry"
+	"github.com/cpnode/cpnode/internal/storeio/storeretry"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/raftnode"
 	"github.com/cpnode/cpnode/raftnode/datadir"

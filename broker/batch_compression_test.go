@@ -13,8 +13,8 @@ import (
 
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/broker/internal/memory"
-	"github.com/cpnode/cpnode/internal/recordbatch"
-	"github.com/cpnode/cpnode/internal/recordbatch/batchtest"
+	"github.com/cpnode/cpnode/internal/kafka/recordbatch"
+	"github.com/cpnode/cpnode/internal/kafka/recordbatch/batchtest"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode"
 	"github.com/cpnode/cpnode/test/simtime"

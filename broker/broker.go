@@ -24,8 +24,8 @@ import (
 	"github.com/cpnode/cpnode/broker/internal/traffic"
 	"github.com/cpnode/cpnode/broker/internal/write"
 	"github.com/cpnode/cpnode/broker/internal/zones"
-	"github.com/cpnode/cpnode/internal/lograte"
-	"github.com/cpnode/cpnode/internal/peerlink"
+	"github.com/cpnode/cpnode/internal/base/lograte"
+	"github.com/cpnode/cpnode/internal/net/peerlink"
 )
 
 // Broker serves Kafka's clients. Its methods may be called from any goroutine.

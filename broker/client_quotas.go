@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/cpnode/cpnode/broker/internal/errcode"
-	"github.com/cpnode/cpnode/internal/mutationrate"
+	"github.com/cpnode/cpnode/internal/kafka/mutationrate"
 	"github.com/cpnode/cpnode/ops"
 )
 

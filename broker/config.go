@@ -14,11 +14,11 @@ import (
 	"github.com/cpnode/cpnode/broker/group"
 	"github.com/cpnode/cpnode/broker/internal/cluster"
 	"github.com/cpnode/cpnode/broker/internal/zones"
-	"github.com/cpnode/cpnode/internal/configerr"
-	"github.com/cpnode/cpnode/internal/hostnet"
-	"github.com/cpnode/cpnode/internal/hostport"
-	"github.com/cpnode/cpnode/internal/recordbatch"
-	"github.com/cpnode/cpnode/internal/schemaid"
+	"github.com/cpnode/cpnode/internal/base/configerr"
+	"github.com/cpnode/cpnode/internal/kafka/recordbatch"
+	"github.com/cpnode/cpnode/internal/kafka/schemaid"
+	"github.com/cpnode/cpnode/internal/net/hostnet"
+	"github.com/cpnode/cpnode/internal/net/hostport"
 )
 
 // Config configures a broker. Start from DefaultConfig. The corresponding configuration keys are in parentheses.

@@ -20,7 +20,7 @@ import (
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/broker/internal/cluster"
 	"github.com/cpnode/cpnode/broker/internal/link"
-	"github.com/cpnode/cpnode/internal/peerlink"
+	"github.com/cpnode/cpnode/internal/net/peerlink"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/test/simtime"
 )

@@ -18,7 +18,7 @@ import (
 
 	"github.com/cpnode/cpnode/broker/internal/anyrequest"
 	"github.com/cpnode/cpnode/broker/internal/clientconn"
-	"github.com/cpnode/cpnode/internal/recordbatch/batchtest"
+	"github.com/cpnode/cpnode/internal/kafka/recordbatch/batchtest"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode"
 	"github.com/cpnode/cpnode/test/simtime"

@@ -17,7 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/cpnode/cpnode/access"
-	"github.com/cpnode/cpnode/internal/recordbatch/batchtest"
+	"github.com/cpnode/cpnode/internal/kafka/recordbatch/batchtest"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/test/simtime"
 )

@@ -8,7 +8,7 @@ import (
 
 	"github.com/cpnode/cpnode/broker/internal/clientlib"
 	"github.com/cpnode/cpnode/broker/internal/redirect"
-	"github.com/cpnode/cpnode/internal/recordbatch"
+	"github.com/cpnode/cpnode/internal/kafka/recordbatch"
 	"github.com/cpnode/cpnode/ops"
 )
 

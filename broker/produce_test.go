@@ -17,8 +17,8 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/cpnode/cpnode/api"
-	"github.com/cpnode/cpnode/internal/recordbatch"
-	"github.com/cpnode/cpnode/internal/recordbatch/batchtest"
+	"github.com/cpnode/cpnode/internal/kafka/recordbatch"
+	"github.com/cpnode/cpnode/internal/kafka/recordbatch/batchtest"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode"

@@ -3,7 +3,7 @@ package fsm
 import (
 	"sync"
 
-	"github.com/cpnode/cpnode/internal/wake"
+	"github.com/cpnode/cpnode/internal/base/wake"
 	"github.com/cpnode/cpnode/store"
 )
 

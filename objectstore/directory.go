@@ -13,8 +13,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/cpnode/cpnode/internal/durable"
-	"github.com/cpnode/cpnode/internal/owner"
+	"github.com/cpnode/cpnode/internal/base/durable"
+	"github.com/cpnode/cpnode/internal/base/owner"
 )
 
 // Directory is a store on a local or shared file system: each object is a file whose path is its key. No key or

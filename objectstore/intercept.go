@@ -6,9 +6,9 @@ import (
 	"errors"
 	"io"
 
-	"github.com/cpnode/cpnode/internal/downlink"
-	"github.com/cpnode/cpnode/internal/storestall"
-	"github.com/cpnode/cpnode/internal/suspect"
+	"github.com/cpnode/cpnode/internal/storeio/downlink"
+	"github.com/cpnode/cpnode/internal/storeio/storestall"
+	"github.com/cpnode/cpnode/internal/storeio/suspect"
 )
 
 // Request is a kind of request to a store.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/cpnode/cpnode/internal/configerr"
+	"github.com/cpnode/cpnode/internal/base/configerr"
 )
 
 var schemes = map[string]string{"s3": TypeS3, "gs": TypeGCS, "azblob": TypeAzure, "file": TypeDirectory}

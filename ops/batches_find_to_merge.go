@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/cpnode/cpnode/internal/placement"
+	"github.com/cpnode/cpnode/internal/kafka/placement"
 	"github.com/cpnode/cpnode/store"
 )
 

@@ -3,8 +3,8 @@ package ops
 import (
 	"fmt"
 
-	"github.com/cpnode/cpnode/internal/compression"
-	"github.com/cpnode/cpnode/internal/topicconfig"
+	"github.com/cpnode/cpnode/internal/kafka/topicconfig"
+	"github.com/cpnode/cpnode/internal/net/compression"
 	"github.com/cpnode/cpnode/store"
 )
 

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"math"
 
-	"github.com/cpnode/cpnode/internal/topicconfig"
+	"github.com/cpnode/cpnode/internal/kafka/topicconfig"
 	"github.com/cpnode/cpnode/store"
 )
 

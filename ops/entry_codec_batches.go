@@ -6,7 +6,7 @@ import (
 
 	"github.com/vmihailenco/msgpack/v5/msgpcode"
 
-	"github.com/cpnode/cpnode/internal/packedint"
+	"github.com/cpnode/cpnode/internal/base/packedint"
 )
 
 // Most of the Raft log is the batches of commits, so those have direct code beside the reflection of entry_codec.go. It knows only the

@@ -3,7 +3,7 @@ package ops
 import (
 	"io"
 
-	"github.com/cpnode/cpnode/internal/packedint"
+	"github.com/cpnode/cpnode/internal/base/packedint"
 )
 
 // input is what is left of an entry. msgpack reads it, except for the usual integers and batches.

@@ -3,7 +3,7 @@ package ops
 import (
 	"math"
 
-	"github.com/cpnode/cpnode/internal/topicconfig"
+	"github.com/cpnode/cpnode/internal/kafka/topicconfig"
 	"github.com/cpnode/cpnode/store"
 )
 

@@ -1,7 +1,7 @@
 package ops
 
 import (
-	"github.com/cpnode/cpnode/internal/mutationrate"
+	"github.com/cpnode/cpnode/internal/kafka/mutationrate"
 	"github.com/cpnode/cpnode/store"
 )
 

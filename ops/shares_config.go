@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/cpnode/cpnode/internal/topicname"
+	"github.com/cpnode/cpnode/internal/kafka/topicname"
 )
 
 // The keys of a share group's config. They require ShareGroupsLevel.

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"maps"
 
-	"github.com/cpnode/cpnode/internal/topicconfig"
+	"github.com/cpnode/cpnode/internal/kafka/topicconfig"
 	"github.com/cpnode/cpnode/store"
 )
 

@@ -7,10 +7,10 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/cpnode/cpnode/internal/topicconfig"
+	"github.com/cpnode/cpnode/internal/kafka/topicconfig"
 )
 
-// The keys of a topic's config are declared in internal/topicconfig. This file validates configs, and exports the table.
+// The keys of a topic's config are declared in internal/kafka/topicconfig. This file validates configs, and exports the table.
 
 // ConfigKind is the type of a config's value.
 type ConfigKind string

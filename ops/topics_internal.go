@@ -3,8 +3,8 @@ package ops
 import (
 	"slices"
 
-	"github.com/cpnode/cpnode/internal/topicconfig"
-	"github.com/cpnode/cpnode/internal/topicname"
+	"github.com/cpnode/cpnode/internal/kafka/topicconfig"
+	"github.com/cpnode/cpnode/internal/kafka/topicname"
 	"github.com/cpnode/cpnode/store"
 )
 

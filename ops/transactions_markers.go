@@ -3,7 +3,7 @@ package ops
 import (
 	"math"
 
-	"github.com/cpnode/cpnode/internal/txnmarker"
+	"github.com/cpnode/cpnode/internal/kafka/txnmarker"
 	"github.com/cpnode/cpnode/store"
 )
 

@@ -1,6 +1,6 @@
 package pruner
 
-import "github.com/cpnode/cpnode/internal/topicconfig"
+import "github.com/cpnode/cpnode/internal/kafka/topicconfig"
 
 // policy is a topic's retention.bytes and retention.ms. A negative value means no limit.
 type policy struct{ bytes, ms int64 }

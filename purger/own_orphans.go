@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/cpnode/cpnode/internal/scratchkey"
+	"github.com/cpnode/cpnode/internal/storeio/scratchkey"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
 )

@@ -9,7 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/cpnode/cpnode/internal/problem"
+	"github.com/cpnode/cpnode/internal/health/problem"
 	"github.com/cpnode/cpnode/raftnode/peer"
 )
 

@@ -12,8 +12,8 @@ import (
 	"github.com/hashicorp/raft"
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/cpnode/cpnode/internal/configerr"
-	"github.com/cpnode/cpnode/internal/hostport"
+	"github.com/cpnode/cpnode/internal/base/configerr"
+	"github.com/cpnode/cpnode/internal/net/hostport"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode/peer"
 	"github.com/cpnode/cpnode/store"

@@ -6,7 +6,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/cpnode/cpnode/internal/sleep"
+	"github.com/cpnode/cpnode/internal/base/sleep"
 )
 
 // barrierTimeout bounds the wait for raft to enqueue a barrier, not for the barrier to commit.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/cpnode/cpnode/internal/sleep"
+	"github.com/cpnode/cpnode/internal/base/sleep"
 )
 
 // Raft accepts a new leader only after it has stored that leader's term. A node whose disk hangs therefore misses every

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"time"
 
-	"github.com/cpnode/cpnode/internal/problem"
+	"github.com/cpnode/cpnode/internal/health/problem"
 )
 
 // unfitReason is a reason why this node should not be the leader.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/cpnode/cpnode/internal/wake"
+	"github.com/cpnode/cpnode/internal/base/wake"
 )
 
 // observe is the filter of a raft.Observer. It wakes the waiters on leaderChanged whenever raft's leader changes. It

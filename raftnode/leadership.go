@@ -7,7 +7,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/cpnode/cpnode/internal/wake"
+	"github.com/cpnode/cpnode/internal/base/wake"
 	"github.com/cpnode/cpnode/raftnode/peer"
 )
 

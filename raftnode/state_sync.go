@@ -3,7 +3,7 @@ package raftnode
 import (
 	"time"
 
-	"github.com/cpnode/cpnode/internal/wake"
+	"github.com/cpnode/cpnode/internal/base/wake"
 	"github.com/cpnode/cpnode/store"
 )
 

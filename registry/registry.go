@@ -12,8 +12,8 @@ import (
 
 	"github.com/cpnode/cpnode/access"
 	"github.com/cpnode/cpnode/api"
-	"github.com/cpnode/cpnode/internal/schemaid"
-	"github.com/cpnode/cpnode/internal/sleep"
+	"github.com/cpnode/cpnode/internal/base/sleep"
+	"github.com/cpnode/cpnode/internal/kafka/schemaid"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/registry/internal/journal"
 	"github.com/cpnode/cpnode/registry/internal/rest"

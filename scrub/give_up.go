@@ -12,9 +12,9 @@ import (
 
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/archive/walk"
-	"github.com/cpnode/cpnode/internal/recordbatch"
-	"github.com/cpnode/cpnode/internal/sleep"
-	"github.com/cpnode/cpnode/internal/txnmarker"
+	"github.com/cpnode/cpnode/internal/base/sleep"
+	"github.com/cpnode/cpnode/internal/kafka/recordbatch"
+	"github.com/cpnode/cpnode/internal/kafka/txnmarker"
 	"github.com/cpnode/cpnode/ops"
 )
 

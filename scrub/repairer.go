@@ -11,8 +11,8 @@ import (
 
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/archive/walk"
-	"github.com/cpnode/cpnode/internal/backoff"
-	"github.com/cpnode/cpnode/internal/suspect"
+	"github.com/cpnode/cpnode/internal/base/backoff"
+	"github.com/cpnode/cpnode/internal/storeio/suspect"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/worker"
 )

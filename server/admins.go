@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/access"
-	"github.com/cpnode/cpnode/internal/sleep"
-	"github.com/cpnode/cpnode/internal/textfile"
+	"github.com/cpnode/cpnode/internal/base/sleep"
+	"github.com/cpnode/cpnode/internal/base/textfile"
 	"github.com/cpnode/cpnode/ops"
 )
 

@@ -3,8 +3,8 @@ package server
 import (
 	"fmt"
 
-	"github.com/cpnode/cpnode/internal/clientconfig"
-	"github.com/cpnode/cpnode/internal/properties"
+	"github.com/cpnode/cpnode/internal/base/properties"
+	"github.com/cpnode/cpnode/internal/kafka/clientconfig"
 	"github.com/cpnode/cpnode/registry/serde"
 )
 

@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/cpnode/cpnode/internal/hostport"
+	"github.com/cpnode/cpnode/internal/net/hostport"
 	"github.com/cpnode/cpnode/ops"
 )
 

@@ -7,8 +7,8 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/cpnode/cpnode/internal/keyfiles"
-	"github.com/cpnode/cpnode/internal/textfile"
+	"github.com/cpnode/cpnode/internal/base/textfile"
+	"github.com/cpnode/cpnode/internal/net/keyfiles"
 	"github.com/cpnode/cpnode/objectstore"
 	_ "github.com/cpnode/cpnode/objectstore/azure" // azblob://
 	_ "github.com/cpnode/cpnode/objectstore/gcs"   // gs://

@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/cpnode/cpnode/internal/textfile"
+	"github.com/cpnode/cpnode/internal/base/textfile"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/registry/serde"
 	"github.com/cpnode/cpnode/server/tableoverride"

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/access"
-	"github.com/cpnode/cpnode/internal/keyfiles"
-	"github.com/cpnode/cpnode/internal/tlsport"
+	"github.com/cpnode/cpnode/internal/net/keyfiles"
+	"github.com/cpnode/cpnode/internal/net/tlsport"
 	"github.com/cpnode/cpnode/ops"
 )
 

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/cpnode/cpnode/internal/configerr"
-	"github.com/cpnode/cpnode/internal/hostport"
+	"github.com/cpnode/cpnode/internal/base/configerr"
+	"github.com/cpnode/cpnode/internal/net/hostport"
 )
 
 // Validate checks the configuration without reading a file or opening a socket. Start calls it.

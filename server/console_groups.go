@@ -2,7 +2,7 @@ package server
 
 import (
 	"github.com/cpnode/cpnode/api/console"
-	"github.com/cpnode/cpnode/internal/groupconfig"
+	"github.com/cpnode/cpnode/internal/kafka/groupconfig"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 )

@@ -17,7 +17,7 @@ import (
 	"github.com/cpnode/cpnode/access"
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/api/cost"
-	"github.com/cpnode/cpnode/internal/nodebytes"
+	"github.com/cpnode/cpnode/internal/net/nodebytes"
 	"github.com/cpnode/cpnode/server"
 	"github.com/cpnode/cpnode/test/testbed"
 )

@@ -16,8 +16,8 @@ import (
 
 	"github.com/cpnode/cpnode/access/oauth"
 	"github.com/cpnode/cpnode/broker"
-	"github.com/cpnode/cpnode/internal/loglevel"
-	"github.com/cpnode/cpnode/internal/schemaid"
+	"github.com/cpnode/cpnode/internal/base/loglevel"
+	"github.com/cpnode/cpnode/internal/kafka/schemaid"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/registry"
 	"github.com/cpnode/cpnode/server/internal/auditlog"

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/api"
-	"github.com/cpnode/cpnode/internal/hostnet"
-	"github.com/cpnode/cpnode/internal/ownersocket"
+	"github.com/cpnode/cpnode/internal/net/hostnet"
+	"github.com/cpnode/cpnode/internal/net/ownersocket"
 	"github.com/cpnode/cpnode/tables"
 )
 

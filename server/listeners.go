@@ -13,11 +13,11 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/cpnode/cpnode/internal/hostnet"
-	"github.com/cpnode/cpnode/internal/hostport"
-	"github.com/cpnode/cpnode/internal/keyfiles"
-	"github.com/cpnode/cpnode/internal/peerlink"
-	"github.com/cpnode/cpnode/internal/tlsport"
+	"github.com/cpnode/cpnode/internal/net/hostnet"
+	"github.com/cpnode/cpnode/internal/net/hostport"
+	"github.com/cpnode/cpnode/internal/net/keyfiles"
+	"github.com/cpnode/cpnode/internal/net/peerlink"
+	"github.com/cpnode/cpnode/internal/net/tlsport"
 	"github.com/cpnode/cpnode/ops"
 )
 

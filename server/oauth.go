@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/access/oauth"
-	"github.com/cpnode/cpnode/internal/nodenote"
-	"github.com/cpnode/cpnode/internal/sleep"
+	"github.com/cpnode/cpnode/internal/base/sleep"
+	"github.com/cpnode/cpnode/internal/health/nodenote"
 )
 
 // oauthKeysFile is where a node keeps the provider's public keys, in its data directory.

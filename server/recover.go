@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/archive"
-	"github.com/cpnode/cpnode/internal/durable"
-	"github.com/cpnode/cpnode/internal/sleep"
+	"github.com/cpnode/cpnode/internal/base/durable"
+	"github.com/cpnode/cpnode/internal/base/sleep"
 	"github.com/cpnode/cpnode/raftnode"
 	"github.com/cpnode/cpnode/raftnode/datadir"
 	"github.com/cpnode/cpnode/raftnode/peer"

@@ -3,7 +3,7 @@ package server
 import (
 	"context"
 
-	"github.com/cpnode/cpnode/internal/schemaid"
+	"github.com/cpnode/cpnode/internal/kafka/schemaid"
 	"github.com/cpnode/cpnode/registry"
 )
 

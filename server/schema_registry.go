@@ -7,8 +7,8 @@ import (
 	"net"
 
 	"github.com/cpnode/cpnode/api"
-	"github.com/cpnode/cpnode/internal/hostport"
-	"github.com/cpnode/cpnode/internal/schemaid"
+	"github.com/cpnode/cpnode/internal/kafka/schemaid"
+	"github.com/cpnode/cpnode/internal/net/hostport"
 	"github.com/cpnode/cpnode/registry"
 	"github.com/cpnode/cpnode/store"
 )

@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	"github.com/cpnode/cpnode/api"
-	"github.com/cpnode/cpnode/internal/hostport"
+	"github.com/cpnode/cpnode/internal/net/hostport"
 )
 
 func (c *Config) validateCatalog() error {

@@ -11,7 +11,7 @@ import (
 	"github.com/cpnode/cpnode/api/survey"
 	"github.com/cpnode/cpnode/broker"
 	"github.com/cpnode/cpnode/broker/merge"
-	"github.com/cpnode/cpnode/internal/lograte"
+	"github.com/cpnode/cpnode/internal/base/lograte"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/pruner"
 	"github.com/cpnode/cpnode/purger"

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/cpnode/cpnode/internal/backoff"
+	"github.com/cpnode/cpnode/internal/base/backoff"
 	"github.com/cpnode/cpnode/ops"
 )
 

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/api"
-	"github.com/cpnode/cpnode/internal/backoff"
-	"github.com/cpnode/cpnode/internal/lograte"
+	"github.com/cpnode/cpnode/internal/base/backoff"
+	"github.com/cpnode/cpnode/internal/base/lograte"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 	"github.com/cpnode/cpnode/tables/internal/iceberg"

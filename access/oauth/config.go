@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/cpnode/cpnode/internal/hostport"
+	"github.com/cpnode/cpnode/internal/net/hostport"
 )
 
 // Config names the provider, and what its tokens must contain. Start from DefaultConfig. Errors name Kafka's configuration keys.

@@ -13,8 +13,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/cpnode/cpnode/internal/keyfiles"
-	"github.com/cpnode/cpnode/internal/safetext"
+	"github.com/cpnode/cpnode/internal/base/safetext"
+	"github.com/cpnode/cpnode/internal/net/keyfiles"
 )
 
 // The bounds of one fetch, with its discovery.

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/cpnode/cpnode/internal/lograte"
-	"github.com/cpnode/cpnode/internal/sleep"
+	"github.com/cpnode/cpnode/internal/base/lograte"
+	"github.com/cpnode/cpnode/internal/base/sleep"
 )
 
 const (

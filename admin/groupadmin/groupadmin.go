@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/cpnode/cpnode/internal/spelling"
+	"github.com/cpnode/cpnode/internal/base/spelling"
 	"github.com/cpnode/cpnode/ops"
 )
 

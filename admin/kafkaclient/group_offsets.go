@@ -13,8 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/cpnode/cpnode/internal/safetext"
-	"github.com/cpnode/cpnode/internal/words"
+	"github.com/cpnode/cpnode/internal/base/safetext"
+	"github.com/cpnode/cpnode/internal/base/words"
 )
 
 // selectOffsets returns the partitions in which a group has an offset. topics is as in ResetOptions, and each must have an offset.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/cpnode/cpnode/internal/recordtime"
+	"github.com/cpnode/cpnode/internal/kafka/recordtime"
 )
 
 // jsonRecord is a record as consume prints it. Bytes that are not UTF-8 are in base64, and a

@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"github.com/cpnode/cpnode/internal/safetext"
-	"github.com/cpnode/cpnode/internal/words"
+	"github.com/cpnode/cpnode/internal/base/safetext"
+	"github.com/cpnode/cpnode/internal/base/words"
 )
 
 // ResetOptions say which offsets of a group move, and where to. Each stays within its partition.

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"maps"
 
-	"github.com/cpnode/cpnode/internal/topicconfig"
+	"github.com/cpnode/cpnode/internal/kafka/topicconfig"
 )
 
 // TableFormatWarnings precede a change of a topic's config that enables its table, if nothing says how to read its values: no format,

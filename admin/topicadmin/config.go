@@ -6,10 +6,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/cpnode/cpnode/internal/quantity"
-	"github.com/cpnode/cpnode/internal/spelling"
-	"github.com/cpnode/cpnode/internal/topicconfig"
-	"github.com/cpnode/cpnode/internal/topicname"
+	"github.com/cpnode/cpnode/internal/base/quantity"
+	"github.com/cpnode/cpnode/internal/base/spelling"
+	"github.com/cpnode/cpnode/internal/kafka/topicconfig"
+	"github.com/cpnode/cpnode/internal/kafka/topicname"
 	"github.com/cpnode/cpnode/ops"
 )
 

@@ -10,9 +10,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/cpnode/cpnode/internal/topicconfig"
-	"github.com/cpnode/cpnode/internal/topicname"
-	"github.com/cpnode/cpnode/internal/words"
+	"github.com/cpnode/cpnode/internal/base/words"
+	"github.com/cpnode/cpnode/internal/kafka/topicconfig"
+	"github.com/cpnode/cpnode/internal/kafka/topicname"
 	"github.com/cpnode/cpnode/ops"
 )
 

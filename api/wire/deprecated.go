@@ -1,6 +1,6 @@
 package wire
 
-import "github.com/cpnode/cpnode/internal/spelling"
+import "github.com/cpnode/cpnode/internal/base/spelling"
 
 // Suggest is " (did you mean x?)" with the nearest of the known names, empty when none is near.
 //

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/cpnode/cpnode/internal/spelling"
+	"github.com/cpnode/cpnode/internal/base/spelling"
 )
 
 // ErrTooLarge is wrapped by the error for an array or map with more elements than the limit.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/vmihailenco/msgpack/v5/msgpcode"
 
-	"github.com/cpnode/cpnode/internal/packedint"
+	"github.com/cpnode/cpnode/internal/base/packedint"
 )
 
 // head is the first byte of a msgpack value: what it starts, the bytes of the number that follows it, and, where none

@@ -15,7 +15,7 @@ import (
 	"math"
 	"sync/atomic"
 
-	"github.com/cpnode/cpnode/internal/longlock"
+	"github.com/cpnode/cpnode/internal/base/longlock"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"

@@ -13,8 +13,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/cpnode/cpnode/internal/backoff"
-	"github.com/cpnode/cpnode/internal/recordbatch"
+	"github.com/cpnode/cpnode/internal/base/backoff"
+	"github.com/cpnode/cpnode/internal/kafka/recordbatch"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
 )

@@ -13,7 +13,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/cpnode/cpnode/internal/loopback"
+	"github.com/cpnode/cpnode/internal/net/loopback"
 	"github.com/cpnode/cpnode/server/localcluster"
 )
 

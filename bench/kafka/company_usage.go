@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/bench/internal/procstat"
-	"github.com/cpnode/cpnode/internal/sleep"
+	"github.com/cpnode/cpnode/internal/base/sleep"
 	"github.com/cpnode/cpnode/server/localcluster"
 )
 

@@ -18,7 +18,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/cpnode/cpnode/internal/loopback"
+	"github.com/cpnode/cpnode/internal/net/loopback"
 	"github.com/cpnode/cpnode/server/localcluster"
 )
 

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/archive"
-	"github.com/cpnode/cpnode/internal/loopback"
-	"github.com/cpnode/cpnode/internal/sleep"
+	"github.com/cpnode/cpnode/internal/base/sleep"
+	"github.com/cpnode/cpnode/internal/net/loopback"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/objectstore/s3sim"
 	"github.com/cpnode/cpnode/server/localcluster"

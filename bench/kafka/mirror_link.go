@@ -6,7 +6,7 @@ import (
 	"strings"
 	"sync/atomic"
 
-	"github.com/cpnode/cpnode/internal/loopback"
+	"github.com/cpnode/cpnode/internal/net/loopback"
 )
 
 // regionLink is a TCP proxy that counts the bytes between two regions in both directions, including HTTP headers and listings.

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/cpnode/cpnode/internal/sleep"
+	"github.com/cpnode/cpnode/internal/base/sleep"
 )
 
 // panelSet names the works that show how the write path treats producers with their default settings. Each rule of the writer is there

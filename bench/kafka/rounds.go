@@ -13,7 +13,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/cpnode/cpnode/internal/sleep"
+	"github.com/cpnode/cpnode/internal/base/sleep"
 )
 
 // roundsScript runs the clients, and describes its arguments. The path is relative to the root of a checkout.

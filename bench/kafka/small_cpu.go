@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/cpnode/cpnode/internal/sleep"
+	"github.com/cpnode/cpnode/internal/base/sleep"
 )
 
 // cpuTally adds up the turns of one release.

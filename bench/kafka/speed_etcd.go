@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/bench/plane"
-	"github.com/cpnode/cpnode/internal/loopback"
+	"github.com/cpnode/cpnode/internal/net/loopback"
 	"github.com/cpnode/cpnode/server/localcluster"
 )
 

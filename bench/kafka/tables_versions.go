@@ -3,7 +3,7 @@ package kafka
 import (
 	"context"
 
-	"github.com/cpnode/cpnode/internal/topicconfig"
+	"github.com/cpnode/cpnode/internal/kafka/topicconfig"
 )
 
 // maxV3Cost is how much an upsert table of Iceberg v3 may cost, relative to v2.

@@ -17,7 +17,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/cpnode/cpnode/internal/sleep"
+	"github.com/cpnode/cpnode/internal/base/sleep"
 )
 
 // Traffic between zones is counted by the kernel, the same way for both systems. Each end of a TCP connection has a zone: that

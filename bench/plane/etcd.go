@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/cpnode/cpnode/internal/loopback"
+	"github.com/cpnode/cpnode/internal/net/loopback"
 )
 
 // etcdModule is where a checkout has etcd and its client.

@@ -7,7 +7,7 @@ import (
 	"os"
 	"time"
 
-	"github.com/cpnode/cpnode/internal/sleep"
+	"github.com/cpnode/cpnode/internal/base/sleep"
 )
 
 // trial is a sequence of dependent steps with a sticky error, like bufio.Writer: after an error, all steps but

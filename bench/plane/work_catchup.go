@@ -10,7 +10,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/cpnode/cpnode/internal/durable"
+	"github.com/cpnode/cpnode/internal/base/durable"
 	"github.com/cpnode/cpnode/raftnode"
 	"github.com/cpnode/cpnode/store"
 )

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/cpnode/cpnode/api/console"
-	"github.com/cpnode/cpnode/internal/recordbatch"
+	"github.com/cpnode/cpnode/internal/kafka/recordbatch"
 )
 
 // The page shows a record with a schema as JSON, in which numbers and symbols are text that its bytes do not contain. So the

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/cpnode/cpnode/internal/configerr"
+	"github.com/cpnode/cpnode/internal/base/configerr"
 	"github.com/cpnode/cpnode/ops"
 )
 

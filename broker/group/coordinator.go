@@ -13,7 +13,7 @@ import (
 
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/broker/group/internal/catalog"
-	"github.com/cpnode/cpnode/internal/configerr"
+	"github.com/cpnode/cpnode/internal/base/configerr"
 	"github.com/cpnode/cpnode/ops"
 )
 

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/cpnode/cpnode/internal/configerr"
+	"github.com/cpnode/cpnode/internal/base/configerr"
 	"github.com/cpnode/cpnode/ops"
 )
 

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/cpnode/cpnode/internal/wake"
+	"github.com/cpnode/cpnode/internal/base/wake"
 )
 
 // A member's silence is the time since a coordinator last heard from the member.

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/broker/group/internal/assignor"
-	"github.com/cpnode/cpnode/internal/configerr"
+	"github.com/cpnode/cpnode/internal/base/configerr"
 	"github.com/cpnode/cpnode/ops"
 )
 

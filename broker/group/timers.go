@@ -4,7 +4,7 @@ import (
 	"container/heap"
 	"time"
 
-	"github.com/cpnode/cpnode/internal/wake"
+	"github.com/cpnode/cpnode/internal/base/wake"
 )
 
 // groupTimer holds the latest time at which a group's deadlines must next be checked. A heartbeat moves only the member's deadline and not

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/broker/merge/internal/rewrite"
-	"github.com/cpnode/cpnode/internal/configerr"
+	"github.com/cpnode/cpnode/internal/base/configerr"
 )
 
 // Config is merge.* of the configuration.

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/cpnode/cpnode/broker/merge/internal/rewrite"
-	"github.com/cpnode/cpnode/internal/mergelayout"
+	"github.com/cpnode/cpnode/internal/storeio/mergelayout"
 	"github.com/cpnode/cpnode/ops"
 )
 

@@ -5,7 +5,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/cpnode/cpnode/internal/placement"
+	"github.com/cpnode/cpnode/internal/kafka/placement"
 	"github.com/cpnode/cpnode/ops"
 )
 

@@ -11,7 +11,7 @@ import (
 	"github.com/cpnode/cpnode/broker/internal/migration/groupcopy"
 	"github.com/cpnode/cpnode/broker/migrate/internal/admin"
 	"github.com/cpnode/cpnode/broker/migrate/internal/giveback"
-	"github.com/cpnode/cpnode/internal/safetext"
+	"github.com/cpnode/cpnode/internal/base/safetext"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 )

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/cpnode/cpnode/broker/migrate/internal/admin"
-	"github.com/cpnode/cpnode/internal/topicconfig"
+	"github.com/cpnode/cpnode/internal/kafka/topicconfig"
 	"github.com/cpnode/cpnode/ops"
 )
 

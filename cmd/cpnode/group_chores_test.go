@@ -15,7 +15,7 @@ import (
 
 	"github.com/cpnode/cpnode/admin/groupadmin"
 	"github.com/cpnode/cpnode/broker/group"
-	"github.com/cpnode/cpnode/internal/groupconfig"
+	"github.com/cpnode/cpnode/internal/kafka/groupconfig"
 )
 
 // awaitOutput repeats a command until its output matches a pattern.

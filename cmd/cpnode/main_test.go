@@ -12,8 +12,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/cli"
-	"github.com/cpnode/cpnode/internal/loopback"
-	"github.com/cpnode/cpnode/internal/release"
+	"github.com/cpnode/cpnode/internal/base/release"
+	"github.com/cpnode/cpnode/internal/net/loopback"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 )

@@ -19,8 +19,8 @@ import (
 
 	"github.com/cpnode/cpnode/api/wire"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/replay"
-	"github.com/cpnode/cpnode/internal/compression"
-	"github.com/cpnode/cpnode/internal/loopback"
+	"github.com/cpnode/cpnode/internal/net/compression"
+	"github.com/cpnode/cpnode/internal/net/loopback"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode"
 	"github.com/cpnode/cpnode/store"

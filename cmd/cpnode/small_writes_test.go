@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/cpnode/cpnode/api"
-	"github.com/cpnode/cpnode/internal/loopback"
+	"github.com/cpnode/cpnode/internal/net/loopback"
 	"github.com/cpnode/cpnode/ops"
 )
 

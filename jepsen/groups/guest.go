@@ -5,7 +5,7 @@ import (
 	"math/rand/v2"
 
 	"github.com/cpnode/cpnode/broker/group"
-	"github.com/cpnode/cpnode/internal/sleep"
+	"github.com/cpnode/cpnode/internal/base/sleep"
 	"github.com/cpnode/cpnode/jepsen/groups/verify"
 	"github.com/cpnode/cpnode/jepsen/runner"
 	"github.com/cpnode/cpnode/test/must"

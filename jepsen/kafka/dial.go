@@ -5,7 +5,7 @@ import (
 	"net"
 	"time"
 
-	"github.com/cpnode/cpnode/internal/hostnet"
+	"github.com/cpnode/cpnode/internal/net/hostnet"
 )
 
 // dialTimeout is that of franz-go.

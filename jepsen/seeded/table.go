@@ -161,7 +161,7 @@ func (c *cache) spansOf(cursors []*cursor) []*span {
 		"d.log.LogStartOffset = max(d.log.LogStartOffset, start)",
 		"d.log.LogStartOffset = max(d.log.LogStartOffset, min(start, first.BaseOffset))",
 		kafka(10, checker.CheckStarts)},
-	{"a node that waits for who reads its log", "internal/asyncwriter/asyncwriter.go",
+	{"a node that waits for who reads its log", "internal/base/asyncwriter/asyncwriter.go",
 		"await(written, grace, w.fallBehind)", "<-written", everyone(2, checker.CheckServed, nemesis.KindSlow)},
 	{"entries applied by the local clock", "fsm/fsm.go",
 		"		return ops.Apply(tx, e)\n",

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/cpnode/cpnode/internal/sleep"
+	"github.com/cpnode/cpnode/internal/base/sleep"
 	"github.com/cpnode/cpnode/jepsen/report"
 	"github.com/cpnode/cpnode/jepsen/shares/verify"
 	"github.com/cpnode/cpnode/ops"

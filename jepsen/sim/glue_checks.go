@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 
 	"github.com/cpnode/cpnode/api"
-	"github.com/cpnode/cpnode/internal/sleep"
+	"github.com/cpnode/cpnode/internal/base/sleep"
 	"github.com/cpnode/cpnode/jepsen/sim/mix"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/test/fakeglue"

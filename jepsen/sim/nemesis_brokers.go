@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/cpnode/cpnode/internal/sleep"
+	"github.com/cpnode/cpnode/internal/base/sleep"
 	"github.com/cpnode/cpnode/jepsen/sim/simbucket"
 )
 

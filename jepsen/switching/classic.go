@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/cpnode/cpnode/internal/sleep"
+	"github.com/cpnode/cpnode/internal/base/sleep"
 	"github.com/cpnode/cpnode/ops"
 	switchover "github.com/cpnode/cpnode/switch"
 	"github.com/cpnode/cpnode/switch/segmentlog"

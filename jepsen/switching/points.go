@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/cpnode/cpnode/internal/sleep"
+	"github.com/cpnode/cpnode/internal/base/sleep"
 )
 
 // The points of the protocol at which a run may kill the leader, in order.

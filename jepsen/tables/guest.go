@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/cpnode/cpnode/api"
-	"github.com/cpnode/cpnode/internal/topicconfig"
+	"github.com/cpnode/cpnode/internal/kafka/topicconfig"
 	"github.com/cpnode/cpnode/jepsen/report"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/test/must"

@@ -7,7 +7,7 @@ import (
 	"net/url"
 	"time"
 
-	"github.com/cpnode/cpnode/internal/backoff"
+	"github.com/cpnode/cpnode/internal/base/backoff"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/objectstore/internal/remote"
 )

@@ -20,7 +20,7 @@ import (
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
 
-	"github.com/cpnode/cpnode/internal/loopback"
+	"github.com/cpnode/cpnode/internal/net/loopback"
 	"github.com/cpnode/cpnode/objectstore"
 )
 

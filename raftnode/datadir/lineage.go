@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/cpnode/cpnode/internal/leaderepoch"
+	"github.com/cpnode/cpnode/internal/kafka/leaderepoch"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 )

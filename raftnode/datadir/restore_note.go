@@ -7,7 +7,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/cpnode/cpnode/internal/durable"
+	"github.com/cpnode/cpnode/internal/base/durable"
 )
 
 // RestoreNoteFile holds the RestoreNote. A directory with this file alone counts as empty.

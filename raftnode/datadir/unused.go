@@ -6,7 +6,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/cpnode/cpnode/internal/ownersocket"
+	"github.com/cpnode/cpnode/internal/net/ownersocket"
 )
 
 // ClearUnused prepares a directory for a restore. It removes the files of a node that never belonged to a cluster, or of a

@@ -5,7 +5,7 @@ import (
 	"net"
 	"strings"
 
-	"github.com/cpnode/cpnode/internal/hostport"
+	"github.com/cpnode/cpnode/internal/net/hostport"
 )
 
 // MaxNodeID is the maximum length of a node ID, in bytes.

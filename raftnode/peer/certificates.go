@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/cpnode/cpnode/internal/keyfiles"
+	"github.com/cpnode/cpnode/internal/net/keyfiles"
 )
 
 // tlsMigrationAdvice is appended to the errors of two nodes of which only one uses TLS.

@@ -14,9 +14,9 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/cpnode/cpnode/internal/compression"
-	"github.com/cpnode/cpnode/internal/lograte"
-	"github.com/cpnode/cpnode/internal/nodebytes"
+	"github.com/cpnode/cpnode/internal/base/lograte"
+	"github.com/cpnode/cpnode/internal/net/compression"
+	"github.com/cpnode/cpnode/internal/net/nodebytes"
 )
 
 const (

@@ -10,8 +10,8 @@ import (
 	"net"
 	"time"
 
-	"github.com/cpnode/cpnode/internal/keyfiles"
-	"github.com/cpnode/cpnode/internal/textfile"
+	"github.com/cpnode/cpnode/internal/base/textfile"
+	"github.com/cpnode/cpnode/internal/net/keyfiles"
 )
 
 // TLSFiles names the PEM files of the raft port. They are reloaded when they change.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/hashicorp/raft-wal/types"
 
-	"github.com/cpnode/cpnode/internal/durable"
+	"github.com/cpnode/cpnode/internal/base/durable"
 )
 
 const suffix = ".wal"

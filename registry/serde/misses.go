@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/sr"
 
-	"github.com/cpnode/cpnode/internal/longlock"
+	"github.com/cpnode/cpnode/internal/base/longlock"
 )
 
 const (

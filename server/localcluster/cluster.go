@@ -16,8 +16,8 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/api"
-	"github.com/cpnode/cpnode/internal/loopback"
-	"github.com/cpnode/cpnode/internal/sleep"
+	"github.com/cpnode/cpnode/internal/base/sleep"
+	"github.com/cpnode/cpnode/internal/net/loopback"
 	"github.com/cpnode/cpnode/ops"
 )
 

@@ -4,7 +4,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/cpnode/cpnode/internal/ownersocket"
+	"github.com/cpnode/cpnode/internal/net/ownersocket"
 )
 
 // CopyDir copies the data directory of a stopped node, without the socket that a killed node leaves behind.

@@ -16,7 +16,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/cpnode/cpnode/internal/loopback"
+	"github.com/cpnode/cpnode/internal/net/loopback"
 )
 
 // Node is one cpnode process, running or stopped. Changes to its fields take effect at the next Start.

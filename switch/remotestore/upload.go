@@ -13,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/cpnode/cpnode/internal/durable"
+	"github.com/cpnode/cpnode/internal/base/durable"
 	"github.com/cpnode/cpnode/ops"
 	switchover "github.com/cpnode/cpnode/switch"
 	"github.com/cpnode/cpnode/switch/segmentlog"

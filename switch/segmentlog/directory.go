@@ -7,7 +7,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/cpnode/cpnode/internal/durable"
+	"github.com/cpnode/cpnode/internal/base/durable"
 	switchover "github.com/cpnode/cpnode/switch"
 )
 

@@ -8,7 +8,7 @@ import (
 	"os"
 	"slices"
 
-	"github.com/cpnode/cpnode/internal/durable"
+	"github.com/cpnode/cpnode/internal/base/durable"
 )
 
 // Open opens the log in dir, and creates the directory if necessary. A new log begins at offset 0.

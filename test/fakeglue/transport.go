@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/cpnode/cpnode/internal/sleep"
+	"github.com/cpnode/cpnode/internal/base/sleep"
 )
 
 // defaultRequestBytes is a guess. AWS does not document the limit, and users have reported it for about 3,600 columns.

@@ -4,7 +4,7 @@ import "github.com/cpnode/cpnode/test/mutation"
 
 // epochMutations are those of what clients see after a restore.
 var epochMutations = []mutation.Row{
-	{"restore: epoch not raised", "internal/leaderepoch/leaderepoch.go",
+	{"restore: epoch not raised", "internal/kafka/leaderepoch/leaderepoch.go",
 		"return int32(min(max(int64(used)+1, int64(now.Sub(zero)/time.Second)), math.MaxInt32))", "return min(used, math.MaxInt32)",
 		test("./archive", "TestRestoreEndsTheRunningCluster")},
 	{"restore: streams group loses its topology", "raftnode/datadir/lineage.go",

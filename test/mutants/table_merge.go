@@ -6,7 +6,7 @@ import "github.com/cpnode/cpnode/test/mutation"
 var mergeMutations = []mutation.Row{
 	{"merge: a damaged row is merged", "broker/merge/internal/rewrite/transfer.go",
 		"one.Damage = one.Convert()", "_ = one.Convert()\none.Damage = nil", test("./broker/merge", "TestDamagedRowStaysAlone")},
-	{"merge: the gatherer gives damage a new checksum", "internal/mergelayout/mergelayout.go",
+	{"merge: the gatherer gives damage a new checksum", "internal/storeio/mergelayout/mergelayout.go",
 		"if err == nil && r.HasAppendTime", "if r.HasAppendTime", test("./broker/merge/internal/gather", "TestDamagedInlineBatchIsGatheredAloneAndUnchanged")},
 	{"merge: nobody takes over from a stuck broker", "broker/merge/sharing.go",
 		"if now.Sub(t.since) < time.Duration(len(awaited))*each {", "if len(awaited) > 0 {", test("./broker/merge", "TestBrokersThatNeverMergeOnlyDelay")},

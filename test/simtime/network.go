@@ -8,8 +8,8 @@ import (
 	"strconv"
 	"sync/atomic"
 
-	"github.com/cpnode/cpnode/internal/hostnet"
-	"github.com/cpnode/cpnode/internal/hostport"
+	"github.com/cpnode/cpnode/internal/net/hostnet"
+	"github.com/cpnode/cpnode/internal/net/hostport"
 	"github.com/cpnode/cpnode/jepsen/sim/simnet"
 )
 

@@ -17,7 +17,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/cpnode/cpnode/internal/hostnet"
+	"github.com/cpnode/cpnode/internal/net/hostnet"
 	"github.com/cpnode/cpnode/test/simtime"
 )
 

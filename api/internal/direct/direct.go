@@ -11,7 +11,7 @@ import (
 
 	"github.com/vmihailenco/msgpack/v5/msgpcode"
 
-	"github.com/cpnode/cpnode/internal/packedint"
+	"github.com/cpnode/cpnode/internal/base/packedint"
 )
 
 // Codec is the direct code of one type, with what its struct tags say.

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/cpnode/cpnode/api/wire"
-	"github.com/cpnode/cpnode/internal/compression"
+	"github.com/cpnode/cpnode/internal/net/compression"
 	"github.com/cpnode/cpnode/ops"
 )
 

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/archive/walk"
-	"github.com/cpnode/cpnode/internal/backoff"
+	"github.com/cpnode/cpnode/internal/base/backoff"
 	"github.com/cpnode/cpnode/objectstore"
 )
 

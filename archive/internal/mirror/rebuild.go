@@ -14,8 +14,8 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/cpnode/cpnode/archive/walk"
-	"github.com/cpnode/cpnode/internal/backoff"
-	"github.com/cpnode/cpnode/internal/storestall"
+	"github.com/cpnode/cpnode/internal/base/backoff"
+	"github.com/cpnode/cpnode/internal/storeio/storestall"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/store"
 )

@@ -3,7 +3,7 @@ package mirror
 import (
 	"encoding/json"
 
-	"github.com/cpnode/cpnode/internal/mergelayout"
+	"github.com/cpnode/cpnode/internal/storeio/mergelayout"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 )

@@ -17,8 +17,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/cpnode/cpnode/broker/internal/memory"
-	"github.com/cpnode/cpnode/internal/connlimit"
-	"github.com/cpnode/cpnode/internal/peerlink"
+	"github.com/cpnode/cpnode/internal/net/connlimit"
+	"github.com/cpnode/cpnode/internal/net/peerlink"
 )
 
 // Handler serves the requests of one connection. The reader calls its methods, unless a comment says otherwise.

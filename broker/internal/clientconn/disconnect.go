@@ -5,7 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/cpnode/cpnode/internal/connlimit"
+	"github.com/cpnode/cpnode/internal/net/connlimit"
 )
 
 // Disconnect ends the connection between two requests. Those that have arrived get their responses, and later ones are dropped,

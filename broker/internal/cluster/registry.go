@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/api"
-	"github.com/cpnode/cpnode/internal/longlock"
+	"github.com/cpnode/cpnode/internal/base/longlock"
 	"github.com/cpnode/cpnode/ops"
 )
 

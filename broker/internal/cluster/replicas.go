@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/cpnode/cpnode/internal/placement"
+	"github.com/cpnode/cpnode/internal/kafka/placement"
 	"github.com/cpnode/cpnode/ops"
 )
 

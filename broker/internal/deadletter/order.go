@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/broker/internal/read"
-	"github.com/cpnode/cpnode/internal/recordbatch"
+	"github.com/cpnode/cpnode/internal/kafka/recordbatch"
 	"github.com/cpnode/cpnode/ops"
 )
 

@@ -15,7 +15,7 @@ import (
 
 	"github.com/cpnode/cpnode/access"
 	"github.com/cpnode/cpnode/broker/internal/cluster"
-	"github.com/cpnode/cpnode/internal/peerlink"
+	"github.com/cpnode/cpnode/internal/net/peerlink"
 )
 
 // trusting is a cluster in which every broker is in service.

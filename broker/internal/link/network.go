@@ -10,7 +10,7 @@ import (
 
 	"github.com/cpnode/cpnode/access"
 	"github.com/cpnode/cpnode/broker/internal/cluster"
-	"github.com/cpnode/cpnode/internal/peerlink"
+	"github.com/cpnode/cpnode/internal/net/peerlink"
 )
 
 // Brokers is what a Network needs to know of the cluster.

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/cpnode/cpnode/internal/lograte"
+	"github.com/cpnode/cpnode/internal/base/lograte"
 )
 
 // handler limits lines by their message, which is a constant of the code.

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/broker/internal/buffers"
-	"github.com/cpnode/cpnode/internal/downlink"
-	"github.com/cpnode/cpnode/internal/wake"
+	"github.com/cpnode/cpnode/internal/base/wake"
+	"github.com/cpnode/cpnode/internal/storeio/downlink"
 	"github.com/cpnode/cpnode/objectstore"
 )
 

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"sort"
 
-	"github.com/cpnode/cpnode/internal/recordbatch"
+	"github.com/cpnode/cpnode/internal/kafka/recordbatch"
 	"github.com/cpnode/cpnode/store"
 )
 

@@ -7,10 +7,10 @@ import (
 
 	"github.com/cpnode/cpnode/broker/internal/buffers"
 	"github.com/cpnode/cpnode/broker/internal/hedge"
-	"github.com/cpnode/cpnode/internal/backoff"
-	"github.com/cpnode/cpnode/internal/downlink"
-	"github.com/cpnode/cpnode/internal/storestall"
-	"github.com/cpnode/cpnode/internal/suspect"
+	"github.com/cpnode/cpnode/internal/base/backoff"
+	"github.com/cpnode/cpnode/internal/storeio/downlink"
+	"github.com/cpnode/cpnode/internal/storeio/storestall"
+	"github.com/cpnode/cpnode/internal/storeio/suspect"
 	"github.com/cpnode/cpnode/objectstore"
 )
 

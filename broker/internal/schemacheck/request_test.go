@@ -9,8 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/cpnode/cpnode/internal/recordbatch/batchtest"
-	"github.com/cpnode/cpnode/internal/schemaid"
+	"github.com/cpnode/cpnode/internal/kafka/recordbatch/batchtest"
+	"github.com/cpnode/cpnode/internal/kafka/schemaid"
 )
 
 // counted is a registry that has the id 1, and counts its calls.

@@ -10,9 +10,9 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/cpnode/cpnode/internal/recordbatch"
-	"github.com/cpnode/cpnode/internal/schemaid"
-	"github.com/cpnode/cpnode/internal/topicconfig"
+	"github.com/cpnode/cpnode/internal/kafka/recordbatch"
+	"github.com/cpnode/cpnode/internal/kafka/schemaid"
+	"github.com/cpnode/cpnode/internal/kafka/topicconfig"
 )
 
 const (

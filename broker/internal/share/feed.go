@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/cpnode/cpnode/broker/internal/read"
-	"github.com/cpnode/cpnode/internal/wake"
+	"github.com/cpnode/cpnode/internal/base/wake"
 	"github.com/cpnode/cpnode/ops"
 )
 

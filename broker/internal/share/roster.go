@@ -9,7 +9,7 @@ import (
 
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/broker/group"
-	"github.com/cpnode/cpnode/internal/longlock"
+	"github.com/cpnode/cpnode/internal/base/longlock"
 	"github.com/cpnode/cpnode/ops"
 )
 

@@ -15,7 +15,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/cpnode/cpnode/api/console"
-	"github.com/cpnode/cpnode/internal/safetext"
+	"github.com/cpnode/cpnode/internal/base/safetext"
 	"github.com/cpnode/cpnode/store"
 )
 

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/api"
-	"github.com/cpnode/cpnode/internal/lograte"
+	"github.com/cpnode/cpnode/internal/base/lograte"
 	"github.com/cpnode/cpnode/ops"
 )
 

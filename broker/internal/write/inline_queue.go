@@ -4,8 +4,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/cpnode/cpnode/internal/compression"
-	"github.com/cpnode/cpnode/internal/wake"
+	"github.com/cpnode/cpnode/internal/base/wake"
+	"github.com/cpnode/cpnode/internal/net/compression"
 	"github.com/cpnode/cpnode/ops"
 )
 

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/cpnode/cpnode/internal/wake"
+	"github.com/cpnode/cpnode/internal/base/wake"
 )
 
 // maxInFlight is lane.maxInFlight for pathObject.

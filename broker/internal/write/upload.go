@@ -8,7 +8,7 @@ import (
 
 	"github.com/cpnode/cpnode/broker/internal/buffers"
 	"github.com/cpnode/cpnode/broker/internal/hedge"
-	"github.com/cpnode/cpnode/internal/backoff"
+	"github.com/cpnode/cpnode/internal/base/backoff"
 	"github.com/cpnode/cpnode/objectstore"
 )
 

@@ -8,8 +8,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/cpnode/cpnode/internal/storestall"
-	"github.com/cpnode/cpnode/internal/wake"
+	"github.com/cpnode/cpnode/internal/base/wake"
+	"github.com/cpnode/cpnode/internal/storeio/storestall"
 )
 
 const (

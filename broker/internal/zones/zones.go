@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/cpnode/cpnode/internal/configerr"
+	"github.com/cpnode/cpnode/internal/base/configerr"
 )
 
 // Map assigns zones to clients. It never changes, and the zero value assigns none.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/broker"
-	"github.com/cpnode/cpnode/internal/hostport"
+	"github.com/cpnode/cpnode/internal/net/hostport"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode"
 	"github.com/cpnode/cpnode/server"

@@ -10,8 +10,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/cpnode/cpnode/internal/properties"
-	"github.com/cpnode/cpnode/internal/topicconfig"
+	"github.com/cpnode/cpnode/internal/base/properties"
+	"github.com/cpnode/cpnode/internal/kafka/topicconfig"
 )
 
 // Imported is what a server.properties file comes to.

@@ -6,8 +6,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/cpnode/cpnode/internal/properties"
-	"github.com/cpnode/cpnode/internal/topicconfig"
+	"github.com/cpnode/cpnode/internal/base/properties"
+	"github.com/cpnode/cpnode/internal/kafka/topicconfig"
 )
 
 // limitDeletion changes the imported settings so that they delete nothing that Kafka would have kept.

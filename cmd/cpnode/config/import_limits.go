@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"github.com/cpnode/cpnode/access"
-	"github.com/cpnode/cpnode/internal/properties"
-	"github.com/cpnode/cpnode/internal/tlsport"
+	"github.com/cpnode/cpnode/internal/base/properties"
+	"github.com/cpnode/cpnode/internal/net/tlsport"
 	"github.com/cpnode/cpnode/ops"
 )
 

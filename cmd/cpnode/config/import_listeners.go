@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/cpnode/cpnode/internal/hostport"
-	"github.com/cpnode/cpnode/internal/properties"
+	"github.com/cpnode/cpnode/internal/base/properties"
+	"github.com/cpnode/cpnode/internal/net/hostport"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/server"
 )

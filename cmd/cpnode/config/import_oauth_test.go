@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/cpnode/cpnode/cmd/cpnode/config"
-	"github.com/cpnode/cpnode/internal/properties"
+	"github.com/cpnode/cpnode/internal/base/properties"
 )
 
 func TestImportedOAuthAdmitsNoMoreThanKafka(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/cpnode/cpnode/cmd/cpnode/config"
-	"github.com/cpnode/cpnode/internal/properties"
+	"github.com/cpnode/cpnode/internal/base/properties"
 )
 
 // notImported has the keys that share a name with Kafka's and are not imported from securedBroker, with the reason.

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/cpnode/cpnode/internal/keyfiles"
+	"github.com/cpnode/cpnode/internal/net/keyfiles"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/server"
 )

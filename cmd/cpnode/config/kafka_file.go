@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/cpnode/cpnode/internal/properties"
-	"github.com/cpnode/cpnode/internal/spelling"
+	"github.com/cpnode/cpnode/internal/base/properties"
+	"github.com/cpnode/cpnode/internal/base/spelling"
 )
 
 // sameKeys mean the same in Kafka's server.properties and here.

@@ -9,8 +9,8 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/cpnode/cpnode/internal/spelling"
-	"github.com/cpnode/cpnode/internal/textfile"
+	"github.com/cpnode/cpnode/internal/base/spelling"
+	"github.com/cpnode/cpnode/internal/base/textfile"
 )
 
 const (

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/access/oauth"
-	"github.com/cpnode/cpnode/internal/quantity"
+	"github.com/cpnode/cpnode/internal/base/quantity"
 )
 
 var oauthKeys = []Key{

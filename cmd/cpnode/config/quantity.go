@@ -3,7 +3,7 @@ package config
 import (
 	"time"
 
-	"github.com/cpnode/cpnode/internal/quantity"
+	"github.com/cpnode/cpnode/internal/base/quantity"
 )
 
 // InUnitOf is a quantity of a key that ends in .ms or .bytes, without a unit of its own. Other text stays as it is.

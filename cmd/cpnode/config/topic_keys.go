@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/cpnode/cpnode/internal/quantity"
-	"github.com/cpnode/cpnode/internal/topicconfig"
+	"github.com/cpnode/cpnode/internal/base/quantity"
+	"github.com/cpnode/cpnode/internal/kafka/topicconfig"
 	"github.com/cpnode/cpnode/ops"
 )
 

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/cpnode/cpnode/internal/quantity"
+	"github.com/cpnode/cpnode/internal/base/quantity"
 	"github.com/cpnode/cpnode/raftnode"
 	"github.com/cpnode/cpnode/raftnode/peer"
 )

@@ -9,8 +9,8 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/cpnode/cpnode/internal/quantity"
-	"github.com/cpnode/cpnode/internal/spelling"
+	"github.com/cpnode/cpnode/internal/base/quantity"
+	"github.com/cpnode/cpnode/internal/base/spelling"
 )
 
 // DecodeYAML reads the one document of a file that a person wrote into what v points to. A key that no yaml tag names

@@ -8,7 +8,7 @@ import (
 	"io"
 	"os"
 
-	"github.com/cpnode/cpnode/internal/progress"
+	"github.com/cpnode/cpnode/internal/base/progress"
 	"github.com/cpnode/cpnode/raftnode"
 	"github.com/cpnode/cpnode/raftnode/datadir"
 	"github.com/cpnode/cpnode/store"

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/cpnode/cpnode/internal/topicconfig"
+	"github.com/cpnode/cpnode/internal/kafka/topicconfig"
 )
 
 // Feature is a part of the product that a seed may use.

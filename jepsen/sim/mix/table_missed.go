@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/cpnode/cpnode/internal/topicconfig"
+	"github.com/cpnode/cpnode/internal/kafka/topicconfig"
 	"github.com/cpnode/cpnode/store"
 	"github.com/cpnode/cpnode/test/must"
 )

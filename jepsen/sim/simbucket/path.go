@@ -7,9 +7,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/cpnode/cpnode/internal/sleep"
-	"github.com/cpnode/cpnode/internal/storestall"
-	"github.com/cpnode/cpnode/internal/wake"
+	"github.com/cpnode/cpnode/internal/base/sleep"
+	"github.com/cpnode/cpnode/internal/base/wake"
+	"github.com/cpnode/cpnode/internal/storeio/storestall"
 	"github.com/cpnode/cpnode/objectstore"
 )
 

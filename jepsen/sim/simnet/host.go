@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/cpnode/cpnode/internal/hostnet"
+	"github.com/cpnode/cpnode/internal/net/hostnet"
 )
 
 // Host is one process's access to the network.

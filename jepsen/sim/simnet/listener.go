@@ -7,7 +7,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/cpnode/cpnode/internal/hostnet"
+	"github.com/cpnode/cpnode/internal/net/hostnet"
 )
 
 const maxBacklog = 256

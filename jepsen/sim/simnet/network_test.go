@@ -13,7 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/cpnode/cpnode/internal/hostnet"
+	"github.com/cpnode/cpnode/internal/net/hostnet"
 )
 
 const serverAddr = "127.0.0.2:9092"

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/cpnode/cpnode/internal/wake"
+	"github.com/cpnode/cpnode/internal/base/wake"
 )
 
 // stream is the bytes on their way in one direction.

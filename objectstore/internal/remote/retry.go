@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/cpnode/cpnode/internal/backoff"
+	"github.com/cpnode/cpnode/internal/base/backoff"
 )
 
 const (

@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/cpnode/cpnode/internal/storestall"
+	"github.com/cpnode/cpnode/internal/storeio/storestall"
 )
 
 // A connection goes silent when a NAT gateway or a load balancer forgets it. TCP needs minutes to notice, while a new

@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/cpnode/cpnode/internal/storestall"
+	"github.com/cpnode/cpnode/internal/storeio/storestall"
 )
 
 const (

@@ -9,7 +9,7 @@ import (
 
 	"github.com/minio/minio-go/v7"
 
-	"github.com/cpnode/cpnode/internal/storeretry"
+	"github.com/cpnode/cpnode/internal/storeio/storeretry"
 )
 
 const (

@@ -14,9 +14,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/cpnode/cpnode/internal/sleep"
-	"github.com/cpnode/cpnode/internal/storeretry"
-	"github.com/cpnode/cpnode/internal/storestall"
+	"github.com/cpnode/cpnode/internal/base/sleep"
+	"github.com/cpnode/cpnode/internal/storeio/storeretry"
+	"github.com/cpnode/cpnode/internal/storeio/storestall"
 )
 
 // service is an HTTP server on pipes, so that it runs in a bubble of synctest. It numbers its connections from 1.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"github.com/cpnode/cpnode/internal/lograte"
+	"github.com/cpnode/cpnode/internal/base/lograte"
 )
 
 // slogSink passes raft's log lines to slog. Repeated warnings and errors are demoted to the debug level.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/cpnode/cpnode/internal/recordbatch/batchtest"
+	"github.com/cpnode/cpnode/internal/kafka/recordbatch/batchtest"
 )
 
 func TestAResponseOfManyRecordsIsReadInParts(t *testing.T) {

@@ -16,8 +16,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
 	"github.com/cpnode/cpnode/access"
-	"github.com/cpnode/cpnode/internal/budget"
-	"github.com/cpnode/cpnode/internal/lograte"
+	"github.com/cpnode/cpnode/internal/base/budget"
+	"github.com/cpnode/cpnode/internal/base/lograte"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/registry/internal/catalog"
 	"github.com/cpnode/cpnode/registry/internal/journal"

@@ -14,8 +14,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/cpnode/cpnode/access"
-	"github.com/cpnode/cpnode/internal/budget"
-	"github.com/cpnode/cpnode/internal/sleep"
+	"github.com/cpnode/cpnode/internal/base/budget"
+	"github.com/cpnode/cpnode/internal/base/sleep"
 	"github.com/cpnode/cpnode/registry/format"
 	"github.com/cpnode/cpnode/registry/internal/catalog"
 	"github.com/cpnode/cpnode/registry/internal/index"

@@ -10,7 +10,7 @@ import (
 
 	"github.com/cpnode/cpnode/access"
 	"github.com/cpnode/cpnode/admin/acladmin"
-	"github.com/cpnode/cpnode/internal/words"
+	"github.com/cpnode/cpnode/internal/base/words"
 	"github.com/cpnode/cpnode/ops"
 )
 

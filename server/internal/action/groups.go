@@ -11,7 +11,7 @@ import (
 
 	"github.com/cpnode/cpnode/admin/groupadmin"
 	"github.com/cpnode/cpnode/admin/kafkaclient"
-	"github.com/cpnode/cpnode/internal/groupconfig"
+	"github.com/cpnode/cpnode/internal/kafka/groupconfig"
 )
 
 // maxResetPartitions bounds the table of a preview.

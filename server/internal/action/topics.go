@@ -14,7 +14,7 @@ import (
 
 	"github.com/cpnode/cpnode/admin/schemaadmin"
 	"github.com/cpnode/cpnode/admin/topicadmin"
-	"github.com/cpnode/cpnode/internal/words"
+	"github.com/cpnode/cpnode/internal/base/words"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 )

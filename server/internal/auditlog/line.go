@@ -10,7 +10,7 @@ import (
 	"unicode/utf16"
 
 	"github.com/cpnode/cpnode/access"
-	"github.com/cpnode/cpnode/internal/safetext"
+	"github.com/cpnode/cpnode/internal/base/safetext"
 )
 
 // The events that describe the log itself.

@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/access"
-	"github.com/cpnode/cpnode/internal/asyncwriter"
-	"github.com/cpnode/cpnode/internal/lograte"
-	"github.com/cpnode/cpnode/internal/sleep"
+	"github.com/cpnode/cpnode/internal/base/asyncwriter"
+	"github.com/cpnode/cpnode/internal/base/lograte"
+	"github.com/cpnode/cpnode/internal/base/sleep"
 )
 
 // Stdout is the path that selects standard output.

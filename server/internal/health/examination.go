@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/api"
-	"github.com/cpnode/cpnode/internal/outlier"
+	"github.com/cpnode/cpnode/internal/health/outlier"
 	"github.com/cpnode/cpnode/server/internal/storehealth"
 )
 

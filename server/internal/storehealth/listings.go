@@ -7,7 +7,7 @@ import (
 
 	"github.com/cpnode/cpnode/archive/storeprobe"
 	"github.com/cpnode/cpnode/archive/walk"
-	"github.com/cpnode/cpnode/internal/outlier"
+	"github.com/cpnode/cpnode/internal/health/outlier"
 	"github.com/cpnode/cpnode/objectstore"
 )
 

@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/archive/storeprobe"
-	"github.com/cpnode/cpnode/internal/outlier"
-	"github.com/cpnode/cpnode/internal/sleep"
-	"github.com/cpnode/cpnode/internal/storestall"
-	"github.com/cpnode/cpnode/internal/wake"
+	"github.com/cpnode/cpnode/internal/base/sleep"
+	"github.com/cpnode/cpnode/internal/base/wake"
+	"github.com/cpnode/cpnode/internal/health/outlier"
+	"github.com/cpnode/cpnode/internal/storeio/storestall"
 	"github.com/cpnode/cpnode/objectstore"
 )
 

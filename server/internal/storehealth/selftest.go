@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/archive/storeprobe"
-	"github.com/cpnode/cpnode/internal/sleep"
-	"github.com/cpnode/cpnode/internal/wake"
+	"github.com/cpnode/cpnode/internal/base/sleep"
+	"github.com/cpnode/cpnode/internal/base/wake"
 	"github.com/cpnode/cpnode/objectstore"
 )
 

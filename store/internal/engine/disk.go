@@ -8,7 +8,7 @@ import (
 
 	"go.etcd.io/bbolt"
 
-	"github.com/cpnode/cpnode/internal/durable"
+	"github.com/cpnode/cpnode/internal/base/durable"
 )
 
 // disk performs all file system changes except bbolt's own writes. watch, unless nil, sees each one first.

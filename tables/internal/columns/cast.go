@@ -4,7 +4,7 @@ import (
 	"math/big"
 	"strings"
 
-	"github.com/cpnode/cpnode/internal/datum"
+	"github.com/cpnode/cpnode/internal/kafka/datum"
 	"github.com/cpnode/cpnode/tables/internal/connect"
 	"github.com/cpnode/cpnode/tables/internal/declared"
 )

@@ -26,7 +26,7 @@ package columns
 import (
 	"slices"
 
-	"github.com/cpnode/cpnode/internal/datum"
+	"github.com/cpnode/cpnode/internal/kafka/datum"
 )
 
 // MaxColumns limits the number of primitive columns in a table, at all nesting levels.

@@ -3,8 +3,8 @@ package columns
 import (
 	"slices"
 
-	"github.com/cpnode/cpnode/internal/columntypes"
-	"github.com/cpnode/cpnode/internal/datum"
+	"github.com/cpnode/cpnode/internal/kafka/columntypes"
+	"github.com/cpnode/cpnode/internal/kafka/datum"
 	"github.com/cpnode/cpnode/tables/internal/declared"
 )
 

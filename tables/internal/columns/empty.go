@@ -3,7 +3,7 @@ package columns
 import (
 	"slices"
 
-	"github.com/cpnode/cpnode/internal/datum"
+	"github.com/cpnode/cpnode/internal/kafka/datum"
 )
 
 // A rewrite drops an empty inferred column in two cases. An empty column of a split field is dropped, so that an erased value does not

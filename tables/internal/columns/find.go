@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/cpnode/cpnode/internal/datum"
+	"github.com/cpnode/cpnode/internal/kafka/datum"
 )
 
 // Find returns all columns of the field at a path of column names, such as after.email. The first column has the name that the field keeps

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/cpnode/cpnode/internal/datum"
+	"github.com/cpnode/cpnode/internal/kafka/datum"
 )
 
 // This file converts a schema to and from Iceberg's JSON form. Iceberg's form cannot record which field a column holds, or that a string is

@@ -3,7 +3,7 @@ package columns
 import (
 	"slices"
 
-	"github.com/cpnode/cpnode/internal/datum"
+	"github.com/cpnode/cpnode/internal/kafka/datum"
 )
 
 // JavaScript writes 2.0 as 2, so a field of plain JSON often gets an integer column before the first fractional value arrives. The fraction

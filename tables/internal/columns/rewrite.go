@@ -4,8 +4,8 @@ import (
 	"math"
 	"slices"
 
-	"github.com/cpnode/cpnode/internal/columntypes"
-	"github.com/cpnode/cpnode/internal/datum"
+	"github.com/cpnode/cpnode/internal/kafka/columntypes"
+	"github.com/cpnode/cpnode/internal/kafka/datum"
 	"github.com/cpnode/cpnode/tables/internal/connect"
 	"github.com/cpnode/cpnode/tables/internal/declared"
 )

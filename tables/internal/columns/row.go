@@ -3,7 +3,7 @@ package columns
 import (
 	"slices"
 
-	"github.com/cpnode/cpnode/internal/datum"
+	"github.com/cpnode/cpnode/internal/kafka/datum"
 )
 
 // The indexes of the built-in fields of a RowType, and their number. The fields of the record's value follow the built-in fields.

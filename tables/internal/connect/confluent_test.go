@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/cpnode/cpnode/internal/datum"
+	"github.com/cpnode/cpnode/internal/kafka/datum"
 	"github.com/cpnode/cpnode/registry/format"
 	"github.com/cpnode/cpnode/tables/internal/connect"
 )

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/cpnode/cpnode/internal/datum"
+	"github.com/cpnode/cpnode/internal/kafka/datum"
 )
 
 // CappedScale is the scale of a decimal column whose values have varying scales, or may have more digits than Iceberg allows. The scale

@@ -3,7 +3,7 @@ package connect
 import (
 	"encoding/json/v2"
 
-	"github.com/cpnode/cpnode/internal/datum"
+	"github.com/cpnode/cpnode/internal/kafka/datum"
 )
 
 // schema is a Kafka Connect schema as the JsonConverter writes it.

@@ -5,7 +5,7 @@ import (
 	"encoding/json/jsontext"
 	"slices"
 
-	"github.com/cpnode/cpnode/internal/datum"
+	"github.com/cpnode/cpnode/internal/kafka/datum"
 )
 
 // The limits on one schema's text, and on the cache.

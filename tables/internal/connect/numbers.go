@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/cpnode/cpnode/internal/datum"
+	"github.com/cpnode/cpnode/internal/kafka/datum"
 )
 
 // generatedName matches the names that Debezium gives to rows and keys, and that Confluent's converter gives to an unnamed struct.

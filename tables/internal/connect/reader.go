@@ -9,7 +9,7 @@ package connect
 import (
 	"slices"
 
-	"github.com/cpnode/cpnode/internal/datum"
+	"github.com/cpnode/cpnode/internal/kafka/datum"
 )
 
 // Rules holds the conversion settings that differ between tables from different releases.

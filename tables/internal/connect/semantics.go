@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/cpnode/cpnode/internal/datum"
+	"github.com/cpnode/cpnode/internal/kafka/datum"
 )
 
 // conversion converts a non-null value of a field.

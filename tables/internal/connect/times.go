@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/cpnode/cpnode/internal/datum"
+	"github.com/cpnode/cpnode/internal/kafka/datum"
 )
 
 func date(a *datum.Arena, field string, v *datum.Value) datum.Value { return a.Date(field, v.Int) }

@@ -6,7 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/cpnode/cpnode/internal/recordbatch"
+	"github.com/cpnode/cpnode/internal/kafka/recordbatch"
 )
 
 func lastOffset(b recordbatch.Batch) int64 { return b.BaseOffset() + int64(b.LastDelta()) }

@@ -3,7 +3,7 @@ package convert
 import (
 	"errors"
 
-	"github.com/cpnode/cpnode/internal/datum"
+	"github.com/cpnode/cpnode/internal/kafka/datum"
 )
 
 // A row group has up to 75,000 records, and decoding may expand each record up to datum.MaxBudget. The row group therefore has separate

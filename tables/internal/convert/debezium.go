@@ -8,7 +8,7 @@ import (
 	"strings"
 	"unique"
 
-	"github.com/cpnode/cpnode/internal/datum"
+	"github.com/cpnode/cpnode/internal/kafka/datum"
 )
 
 // event is the meaning of a record's value for an upsert table. The zero event sets the row of the record's key.

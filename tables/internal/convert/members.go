@@ -6,7 +6,7 @@ import (
 	"encoding/json/v2"
 	"slices"
 
-	"github.com/cpnode/cpnode/internal/datum"
+	"github.com/cpnode/cpnode/internal/kafka/datum"
 	"github.com/cpnode/cpnode/tables/internal/missed"
 )
 

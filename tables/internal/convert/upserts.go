@@ -7,9 +7,9 @@ import (
 
 	"github.com/zeebo/xxh3"
 
-	"github.com/cpnode/cpnode/internal/datum"
-	"github.com/cpnode/cpnode/internal/schemaframe"
-	"github.com/cpnode/cpnode/internal/topicconfig"
+	"github.com/cpnode/cpnode/internal/kafka/datum"
+	"github.com/cpnode/cpnode/internal/kafka/schemaframe"
+	"github.com/cpnode/cpnode/internal/kafka/topicconfig"
 	"github.com/cpnode/cpnode/tables/internal/iceberg"
 	"github.com/cpnode/cpnode/tables/internal/missed"
 	"github.com/cpnode/cpnode/tables/internal/rowkey"

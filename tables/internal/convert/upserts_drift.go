@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/cpnode/cpnode/internal/datum"
+	"github.com/cpnode/cpnode/internal/kafka/datum"
 	"github.com/cpnode/cpnode/tables/internal/columns"
 	"github.com/cpnode/cpnode/tables/internal/declared"
 	"github.com/cpnode/cpnode/tables/internal/iceberg"

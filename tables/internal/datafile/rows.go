@@ -3,7 +3,7 @@ package datafile
 import (
 	"github.com/parquet-go/parquet-go"
 
-	"github.com/cpnode/cpnode/internal/datum"
+	"github.com/cpnode/cpnode/internal/kafka/datum"
 	"github.com/cpnode/cpnode/tables/internal/missed"
 )
 

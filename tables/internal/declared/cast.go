@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/cpnode/cpnode/internal/columntypes"
-	"github.com/cpnode/cpnode/internal/datum"
+	"github.com/cpnode/cpnode/internal/kafka/columntypes"
+	"github.com/cpnode/cpnode/internal/kafka/datum"
 	"github.com/cpnode/cpnode/tables/internal/connect"
 )
 

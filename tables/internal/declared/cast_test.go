@@ -5,8 +5,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/cpnode/cpnode/internal/columntypes"
-	"github.com/cpnode/cpnode/internal/datum"
+	"github.com/cpnode/cpnode/internal/kafka/columntypes"
+	"github.com/cpnode/cpnode/internal/kafka/datum"
 )
 
 func TestJSONBecomesItsDeclaredType(t *testing.T) {

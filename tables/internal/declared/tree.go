@@ -8,8 +8,8 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/cpnode/cpnode/internal/columntypes"
-	"github.com/cpnode/cpnode/internal/datum"
+	"github.com/cpnode/cpnode/internal/kafka/columntypes"
+	"github.com/cpnode/cpnode/internal/kafka/datum"
 )
 
 // SpellingKey returns the same key for all spellings of a name. Spellings differ only in case and in the separators between words, so SQL

@@ -3,8 +3,8 @@ package declared
 import (
 	"strings"
 
-	"github.com/cpnode/cpnode/internal/columntypes"
-	"github.com/cpnode/cpnode/internal/datum"
+	"github.com/cpnode/cpnode/internal/kafka/columntypes"
+	"github.com/cpnode/cpnode/internal/kafka/datum"
 )
 
 // semanticPrefix is the start of a declared type's Semantic, and is followed by the type's canonical text. Tables store these semantics.

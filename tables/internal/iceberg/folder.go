@@ -29,8 +29,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/cpnode/cpnode/internal/sleep"
-	"github.com/cpnode/cpnode/internal/suspect"
+	"github.com/cpnode/cpnode/internal/base/sleep"
+	"github.com/cpnode/cpnode/internal/storeio/suspect"
 	"github.com/cpnode/cpnode/objectstore"
 )
 

@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"sync"
 
-	"github.com/cpnode/cpnode/internal/datum"
+	"github.com/cpnode/cpnode/internal/kafka/datum"
 	"github.com/cpnode/cpnode/tables/internal/declared"
 )
 

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"unicode/utf8"
 
-	"github.com/cpnode/cpnode/internal/datum"
+	"github.com/cpnode/cpnode/internal/kafka/datum"
 )
 
 // lenient allows duplicate names, and unpaired surrogates such as JavaScript produces by cutting an emoji in half. The reader reports both

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/cpnode/cpnode/internal/datum"
+	"github.com/cpnode/cpnode/internal/kafka/datum"
 )
 
 // Of returns the canonical text of a non-null value. Numbers have no trailing zeros in their fractions, and null fields are ignored. A

@@ -18,9 +18,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/cpnode/cpnode/internal/clientconfig"
-	"github.com/cpnode/cpnode/internal/hostnet"
-	"github.com/cpnode/cpnode/internal/properties"
+	"github.com/cpnode/cpnode/internal/base/properties"
+	"github.com/cpnode/cpnode/internal/kafka/clientconfig"
+	"github.com/cpnode/cpnode/internal/net/hostnet"
 )
 
 // checkInterval is the least time between two checks of the files for changes.

@@ -18,7 +18,7 @@ import (
 
 	"github.com/cpnode/cpnode/broker/internal/migration/source"
 	"github.com/cpnode/cpnode/broker/internal/write"
-	"github.com/cpnode/cpnode/internal/recordbatch/batchtest"
+	"github.com/cpnode/cpnode/internal/kafka/recordbatch/batchtest"
 	"github.com/cpnode/cpnode/ops"
 )
 

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/broker/merge/internal/latest"
-	"github.com/cpnode/cpnode/internal/configerr"
+	"github.com/cpnode/cpnode/internal/base/configerr"
 	"github.com/cpnode/cpnode/ops"
 )
 

@@ -3,7 +3,7 @@ package compact
 import (
 	"context"
 
-	"github.com/cpnode/cpnode/internal/recordbatch"
+	"github.com/cpnode/cpnode/internal/kafka/recordbatch"
 )
 
 // This file has the batches whose records are too large or too many to be held at once. They are read in a stream, several times.

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/cpnode/cpnode/broker/merge/internal/mergetest"
-	"github.com/cpnode/cpnode/internal/recordbatch"
+	"github.com/cpnode/cpnode/internal/kafka/recordbatch"
 )
 
 func TestABatchThatIsTooLargeToHoldIsCompactedInAStream(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"github.com/cpnode/cpnode/broker/merge/internal/rewrite"
-	"github.com/cpnode/cpnode/internal/recordbatch"
+	"github.com/cpnode/cpnode/internal/kafka/recordbatch"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 )

@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 
 	"github.com/cpnode/cpnode/broker/merge/internal/latest"
-	"github.com/cpnode/cpnode/internal/recordbatch"
+	"github.com/cpnode/cpnode/internal/kafka/recordbatch"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 )

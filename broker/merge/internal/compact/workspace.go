@@ -11,9 +11,9 @@ import (
 
 	"github.com/cpnode/cpnode/broker/merge/internal/latest"
 	"github.com/cpnode/cpnode/broker/merge/internal/rewrite"
-	"github.com/cpnode/cpnode/internal/recordbatch"
-	"github.com/cpnode/cpnode/internal/scratchkey"
-	"github.com/cpnode/cpnode/internal/sleep"
+	"github.com/cpnode/cpnode/internal/base/sleep"
+	"github.com/cpnode/cpnode/internal/kafka/recordbatch"
+	"github.com/cpnode/cpnode/internal/storeio/scratchkey"
 )
 
 // workspace is what the passes that were begun together share. They run one after the other, on one goroutine. Its memory

@@ -11,9 +11,9 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/cpnode/cpnode/internal/downlink"
-	"github.com/cpnode/cpnode/internal/sleep"
-	"github.com/cpnode/cpnode/internal/storestall"
+	"github.com/cpnode/cpnode/internal/base/sleep"
+	"github.com/cpnode/cpnode/internal/storeio/downlink"
+	"github.com/cpnode/cpnode/internal/storeio/storestall"
 	"github.com/cpnode/cpnode/objectstore"
 )
 

@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/cpnode/cpnode/internal/mutationrate"
+	"github.com/cpnode/cpnode/internal/kafka/mutationrate"
 	"github.com/cpnode/cpnode/ops"
 )
 

@@ -6,7 +6,7 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/cpnode/cpnode/internal/recordbatch"
+	"github.com/cpnode/cpnode/internal/kafka/recordbatch"
 	"github.com/cpnode/cpnode/store"
 )
 

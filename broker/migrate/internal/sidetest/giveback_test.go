@@ -19,7 +19,7 @@ import (
 
 	"github.com/cpnode/cpnode/broker/migrate/internal/giveback"
 	"github.com/cpnode/cpnode/broker/migrate/internal/sidetest"
-	"github.com/cpnode/cpnode/internal/recordbatch"
+	"github.com/cpnode/cpnode/internal/kafka/recordbatch"
 	"github.com/cpnode/cpnode/ops"
 )
 

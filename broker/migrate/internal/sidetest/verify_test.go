@@ -12,7 +12,7 @@ import (
 
 	"github.com/cpnode/cpnode/broker/migrate/internal/sidetest"
 	"github.com/cpnode/cpnode/broker/migrate/internal/verify"
-	"github.com/cpnode/cpnode/internal/recordbatch"
+	"github.com/cpnode/cpnode/internal/kafka/recordbatch"
 	"github.com/cpnode/cpnode/ops"
 )
 

@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/demo"
-	"github.com/cpnode/cpnode/internal/release"
-	"github.com/cpnode/cpnode/internal/textfile"
+	"github.com/cpnode/cpnode/internal/base/release"
+	"github.com/cpnode/cpnode/internal/base/textfile"
 	"github.com/cpnode/cpnode/objectstore"
 )
 

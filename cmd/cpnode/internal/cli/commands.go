@@ -9,8 +9,8 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/lists"
-	"github.com/cpnode/cpnode/internal/spelling"
-	"github.com/cpnode/cpnode/internal/words"
+	"github.com/cpnode/cpnode/internal/base/spelling"
+	"github.com/cpnode/cpnode/internal/base/words"
 )
 
 // Annotate notes a value in a command's annotations.

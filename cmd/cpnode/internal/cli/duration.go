@@ -5,7 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/cpnode/cpnode/internal/quantity"
+	"github.com/cpnode/cpnode/internal/base/quantity"
 )
 
 // DurationVar adds a flag for a duration. Besides Go's units it accepts days and weeks, as configuration keys do.

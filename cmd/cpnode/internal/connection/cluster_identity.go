@@ -17,7 +17,7 @@ import (
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/guard"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/lists"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/output"
-	"github.com/cpnode/cpnode/internal/safetext"
+	"github.com/cpnode/cpnode/internal/base/safetext"
 	"github.com/cpnode/cpnode/ops"
 )
 

@@ -18,10 +18,10 @@ import (
 	"github.com/cpnode/cpnode/cmd/cpnode/config"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/cli"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/input"
-	"github.com/cpnode/cpnode/internal/clientconfig"
-	"github.com/cpnode/cpnode/internal/keyfiles"
-	"github.com/cpnode/cpnode/internal/ownersocket"
-	"github.com/cpnode/cpnode/internal/textfile"
+	"github.com/cpnode/cpnode/internal/base/textfile"
+	"github.com/cpnode/cpnode/internal/kafka/clientconfig"
+	"github.com/cpnode/cpnode/internal/net/keyfiles"
+	"github.com/cpnode/cpnode/internal/net/ownersocket"
 	"github.com/cpnode/cpnode/ops"
 )
 

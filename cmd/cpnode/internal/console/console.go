@@ -12,7 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/cpnode/cpnode/internal/asyncwriter"
+	"github.com/cpnode/cpnode/internal/base/asyncwriter"
 )
 
 // What a running node says goes to a terminal, a log driver, another program: a reader that may stand still or end.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/cpnode/cpnode/admin/groupadmin"
 	"github.com/cpnode/cpnode/api/wire"
-	"github.com/cpnode/cpnode/internal/groupconfig"
+	"github.com/cpnode/cpnode/internal/kafka/groupconfig"
 	"github.com/cpnode/cpnode/ops"
 )
 

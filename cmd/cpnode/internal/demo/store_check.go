@@ -13,7 +13,7 @@ import (
 
 	"github.com/cpnode/cpnode/archive"
 	"github.com/cpnode/cpnode/archive/storeprobe"
-	"github.com/cpnode/cpnode/internal/sleep"
+	"github.com/cpnode/cpnode/internal/base/sleep"
 	"github.com/cpnode/cpnode/objectstore"
 )
 

@@ -7,7 +7,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/cpnode/cpnode/internal/textfile"
+	"github.com/cpnode/cpnode/internal/base/textfile"
 )
 
 // checkPasswords fails if a password was changed in only some of its files. Whichever node leads imposes the passwords in its own

@@ -14,7 +14,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/cpnode/cpnode/cmd/cpnode/config"
-	"github.com/cpnode/cpnode/internal/properties"
+	"github.com/cpnode/cpnode/internal/base/properties"
 )
 
 // The keys by which a folder tells which host it belongs to.

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/cpnode/cpnode/internal/durable"
+	"github.com/cpnode/cpnode/internal/base/durable"
 )
 
 // tree is the contents of files, by their relative paths. All of it is made before the first file is written.

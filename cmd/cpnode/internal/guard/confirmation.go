@@ -12,7 +12,7 @@ import (
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/input"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/lists"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/output"
-	"github.com/cpnode/cpnode/internal/safetext"
+	"github.com/cpnode/cpnode/internal/base/safetext"
 )
 
 // AddYesFlag gives a command --yes, whose value is for Confirm.

@@ -11,7 +11,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/cpnode/cpnode/access/oauth"
-	"github.com/cpnode/cpnode/internal/textfile"
+	"github.com/cpnode/cpnode/internal/base/textfile"
 )
 
 // SecretIn is the one line of a file or a pipe, however it was saved. It keeps the spaces around that line, because

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/cpnode/cpnode/internal/keyfiles"
+	"github.com/cpnode/cpnode/internal/net/keyfiles"
 )
 
 const (

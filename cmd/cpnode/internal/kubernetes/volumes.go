@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/cpnode/cpnode/internal/sleep"
+	"github.com/cpnode/cpnode/internal/base/sleep"
 )
 
 // resizeVolumes expands the nodes' claims. A StatefulSet's claim template is immutable, so if that differs, the StatefulSet is

@@ -6,7 +6,7 @@ import (
 	"log/slog"
 
 	"github.com/cpnode/cpnode/cmd/cpnode/config"
-	"github.com/cpnode/cpnode/internal/safetext"
+	"github.com/cpnode/cpnode/internal/base/safetext"
 )
 
 // withoutCredentials covers the errors of libraries too, which quote the URLs that they were given.

@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/cli"
-	"github.com/cpnode/cpnode/internal/owner"
+	"github.com/cpnode/cpnode/internal/base/owner"
 	"github.com/cpnode/cpnode/raftnode/datadir"
 )
 

@@ -6,7 +6,7 @@ import (
 
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/permission"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/quotas"
-	"github.com/cpnode/cpnode/internal/mutationrate"
+	"github.com/cpnode/cpnode/internal/kafka/mutationrate"
 	"github.com/cpnode/cpnode/ops"
 )
 

@@ -17,9 +17,9 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/cpnode/cpnode/cmd/cpnode/config"
-	"github.com/cpnode/cpnode/internal/durable"
-	"github.com/cpnode/cpnode/internal/spelling"
-	"github.com/cpnode/cpnode/internal/textfile"
+	"github.com/cpnode/cpnode/internal/base/durable"
+	"github.com/cpnode/cpnode/internal/base/spelling"
+	"github.com/cpnode/cpnode/internal/base/textfile"
 )
 
 const maxFileBytes = 1 << 20

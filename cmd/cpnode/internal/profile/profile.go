@@ -15,8 +15,8 @@ import (
 	"strings"
 
 	"github.com/cpnode/cpnode/api"
-	"github.com/cpnode/cpnode/internal/clientconfig"
-	"github.com/cpnode/cpnode/internal/textfile"
+	"github.com/cpnode/cpnode/internal/base/textfile"
+	"github.com/cpnode/cpnode/internal/kafka/clientconfig"
 )
 
 // Profile has the values of the flags of the same names. An empty one is not set.

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/cpnode/cpnode/internal/datum"
+	"github.com/cpnode/cpnode/internal/kafka/datum"
 	"github.com/cpnode/cpnode/registry/format/internal/document"
 )
 

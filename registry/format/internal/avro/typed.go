@@ -6,7 +6,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/cpnode/cpnode/internal/datum"
+	"github.com/cpnode/cpnode/internal/kafka/datum"
 	"github.com/cpnode/cpnode/registry/format/internal/limit"
 )
 

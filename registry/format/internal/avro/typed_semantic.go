@@ -1,6 +1,6 @@
 package avro
 
-import "github.com/cpnode/cpnode/internal/datum"
+import "github.com/cpnode/cpnode/internal/kafka/datum"
 
 // untypedLogicals has the logical types that keep the kind of their underlying type, which is the value here.
 var untypedLogicals = map[string]string{

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/cpnode/cpnode/internal/datum"
+	"github.com/cpnode/cpnode/internal/kafka/datum"
 	"github.com/cpnode/cpnode/registry/format/internal/document"
 )
 

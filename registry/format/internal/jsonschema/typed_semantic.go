@@ -3,7 +3,7 @@ package jsonschema
 import (
 	"cmp"
 
-	"github.com/cpnode/cpnode/internal/datum"
+	"github.com/cpnode/cpnode/internal/kafka/datum"
 	"github.com/cpnode/cpnode/registry/format/internal/document"
 )
 

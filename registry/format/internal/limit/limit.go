@@ -4,7 +4,7 @@ package limit
 import (
 	"fmt"
 
-	"github.com/cpnode/cpnode/internal/datum"
+	"github.com/cpnode/cpnode/internal/kafka/datum"
 )
 
 // The bounds on a schema's text and on one record.

@@ -20,7 +20,7 @@ import (
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/kubernetes"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/output"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/shutdown"
-	"github.com/cpnode/cpnode/internal/keyfiles"
+	"github.com/cpnode/cpnode/internal/net/keyfiles"
 	"github.com/cpnode/cpnode/server"
 )
 

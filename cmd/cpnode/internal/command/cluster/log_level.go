@@ -12,7 +12,7 @@ import (
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/cli"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/connection"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/output"
-	"github.com/cpnode/cpnode/internal/loglevel"
+	"github.com/cpnode/cpnode/internal/base/loglevel"
 )
 
 // resetLevel is the argument that ends an override.

@@ -15,8 +15,8 @@ import (
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/cli"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/connection"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/output"
-	"github.com/cpnode/cpnode/internal/problem"
-	"github.com/cpnode/cpnode/internal/safetext"
+	"github.com/cpnode/cpnode/internal/base/safetext"
+	"github.com/cpnode/cpnode/internal/health/problem"
 	"github.com/cpnode/cpnode/ops"
 )
 

@@ -13,7 +13,7 @@ import (
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/guard"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/lists"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/output"
-	"github.com/cpnode/cpnode/internal/groupconfig"
+	"github.com/cpnode/cpnode/internal/kafka/groupconfig"
 )
 
 // groupConfig is the output of `cpnode group config -o json`.

@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/cli"
-	"github.com/cpnode/cpnode/internal/release"
+	"github.com/cpnode/cpnode/internal/base/release"
 )
 
 // ManCommand does without cobra's generator, which takes help for Markdown and so loses the stars of PREFIX*.

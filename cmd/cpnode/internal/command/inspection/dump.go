@@ -17,7 +17,7 @@ import (
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/nodefiles"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/output"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/replay"
-	"github.com/cpnode/cpnode/internal/release"
+	"github.com/cpnode/cpnode/internal/base/release"
 	"github.com/cpnode/cpnode/raftnode"
 	"github.com/cpnode/cpnode/store"
 )

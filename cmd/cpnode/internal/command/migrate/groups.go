@@ -6,7 +6,7 @@ import (
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/cli"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/output"
-	"github.com/cpnode/cpnode/internal/safetext"
+	"github.com/cpnode/cpnode/internal/base/safetext"
 )
 
 // What a switch means for the groups that are still at the source. Their members get no error, so only the command can tell.

@@ -14,7 +14,7 @@ import (
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/damage"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/output"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/settings"
-	"github.com/cpnode/cpnode/internal/storeretry"
+	"github.com/cpnode/cpnode/internal/storeio/storeretry"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/objectstore/storelocation"
 	"github.com/cpnode/cpnode/scrub"

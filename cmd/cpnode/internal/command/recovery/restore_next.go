@@ -12,8 +12,8 @@ import (
 	"github.com/cpnode/cpnode/cmd/cpnode/config"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/cli"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/output"
-	"github.com/cpnode/cpnode/internal/hostport"
-	"github.com/cpnode/cpnode/internal/textfile"
+	"github.com/cpnode/cpnode/internal/base/textfile"
+	"github.com/cpnode/cpnode/internal/net/hostport"
 	"github.com/cpnode/cpnode/raftnode"
 )
 

@@ -9,8 +9,8 @@ import (
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/cmd/cpnode/config"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/cli"
-	"github.com/cpnode/cpnode/internal/hostport"
-	"github.com/cpnode/cpnode/internal/release"
+	"github.com/cpnode/cpnode/internal/base/release"
+	"github.com/cpnode/cpnode/internal/net/hostport"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/server"
 )

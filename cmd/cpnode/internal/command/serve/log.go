@@ -10,7 +10,7 @@ import (
 
 	"github.com/cpnode/cpnode/cmd/cpnode/config"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/logging"
-	"github.com/cpnode/cpnode/internal/asyncwriter"
+	"github.com/cpnode/cpnode/internal/base/asyncwriter"
 )
 
 // linesMissing says in the log where lines are missing.

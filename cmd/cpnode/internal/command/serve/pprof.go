@@ -7,7 +7,7 @@ import (
 	"net/http/pprof"
 	"time"
 
-	"github.com/cpnode/cpnode/internal/connlimit"
+	"github.com/cpnode/cpnode/internal/net/connlimit"
 )
 
 // mostProfilers may be connected at a time.

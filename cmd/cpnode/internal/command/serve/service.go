@@ -19,8 +19,8 @@ import (
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/logging"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/settings"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/shutdown"
-	"github.com/cpnode/cpnode/internal/asyncwriter"
-	"github.com/cpnode/cpnode/internal/release"
+	"github.com/cpnode/cpnode/internal/base/asyncwriter"
+	"github.com/cpnode/cpnode/internal/base/release"
 	"github.com/cpnode/cpnode/raftnode/raftmetrics"
 	"github.com/cpnode/cpnode/server"
 )

@@ -13,7 +13,7 @@ import (
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/deployment"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/input"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/settings"
-	"github.com/cpnode/cpnode/internal/textfile"
+	"github.com/cpnode/cpnode/internal/base/textfile"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/server"
 )

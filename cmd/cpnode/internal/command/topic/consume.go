@@ -25,7 +25,7 @@ import (
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/lists"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/output"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/topicinfo"
-	"github.com/cpnode/cpnode/internal/recordtime"
+	"github.com/cpnode/cpnode/internal/kafka/recordtime"
 	"github.com/cpnode/cpnode/registry/serde"
 )
 

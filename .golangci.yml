@@ -238,7 +238,7 @@ linters:
             - {pkg: github.com/cpnode/cpnode/broker/merge/internal/compact, desc: the workers share only package rewrite}
             - {pkg: github.com/cpnode/cpnode/broker/merge/internal/gather, desc: the workers share only package rewrite}
         independent:
-          files: ["${base-path}/test/model/*.go", "!$test"]
+          files: ["${base-path}/test/checks/model/*.go", "!$test"]
           deny:
             - {pkg: github.com/cpnode/cpnode, desc: the model stands alone}
         wire:

@@ -28,17 +28,17 @@ build: ## Build bin/cpnode.
 # The product is every folder with Go packages but the harness and the benchmark. Of test/, two packages check the product.
 HARNESS := bench deploy jepsen test tools
 FOLDERS := $(sort $(foreach file,$(wildcard */*.go */*/*.go),$(firstword $(subst /, ,$(file)))))
-PRODUCT := $(patsubst %,./%/...,$(filter-out $(HARNESS),$(FOLDERS))) ./test/model ./test/manual
+PRODUCT := $(patsubst %,./%/...,$(filter-out $(HARNESS),$(FOLDERS))) ./test/checks/model ./test/e2e/manual
 
 # The long tests are those that ask testing.Short(), or have the build tag long. The value of TESTFLAGS is not expanded, so that
 # a pattern can end in $.
 SHORT ?= -short
 
 test: ## Run the product's short tests. PACKAGES=./store selects others, and TESTFLAGS=-run=NAME goes to go test.
-	go run ./test/suite $(SHORT) $(value TESTFLAGS) $(if $(filter file,$(origin PACKAGES)),$(PRODUCT),$(PACKAGES))
+	go run ./test/framework/suite $(SHORT) $(value TESTFLAGS) $(if $(filter file,$(origin PACKAGES)),$(PRODUCT),$(PACKAGES))
 
 test-all: ## Run the long tests too, and those of the fault harness and the benchmark.
-	go run ./test/suite -tags=long $(value TESTFLAGS) $(PACKAGES)
+	go run ./test/framework/suite -tags=long $(value TESTFLAGS) $(PACKAGES)
 
 lint: $(LINTER) $(RULES) ## Run the linter, which includes go vet, and the rules for lines.
 	$(LINTER) run --allow-parallel-runners ./...
@@ -87,15 +87,15 @@ race-some: race-core ## Run race-core, and the tests of whole servers, merging, 
 	$(RACE) $(RACY_REST)
 
 golden: build ## Replay the recorded traces with the built binary.
-	bin/cpnode replay --verify --feature-level 2 testdata/golden/*.jsonl
-	bin/cpnode replay --verify --feature-level 3 testdata/golden/level-3/*.jsonl testdata/golden/datapath-*.jsonl
-	bin/cpnode replay --verify --feature-level 4 testdata/golden/level-3/*.jsonl testdata/golden/level-4/*.jsonl testdata/golden/datapath-*.jsonl
-	bin/cpnode replay --verify --feature-level 5 testdata/golden/level-5/*.jsonl
-	bin/cpnode replay --verify --feature-level 6 testdata/golden/level-5/*.jsonl testdata/golden/level-6/*.jsonl
-	bin/cpnode replay --verify --feature-level 7 testdata/golden/level-3/maintenance-*.jsonl testdata/golden/level-6/*.jsonl testdata/golden/level-7/*.jsonl
-	bin/cpnode replay --verify --feature-level 8 testdata/golden/level-8/*.jsonl
-	bin/cpnode replay --verify --feature-level 9 testdata/golden/level-9/*.jsonl
-	bin/cpnode replay --verify --feature-level 10 testdata/golden/level-10/*.jsonl
+	bin/cpnode replay --verify --feature-level 2 test/testdata/golden/*.jsonl
+	bin/cpnode replay --verify --feature-level 3 test/testdata/golden/level-3/*.jsonl test/testdata/golden/datapath-*.jsonl
+	bin/cpnode replay --verify --feature-level 4 test/testdata/golden/level-3/*.jsonl test/testdata/golden/level-4/*.jsonl test/testdata/golden/datapath-*.jsonl
+	bin/cpnode replay --verify --feature-level 5 test/testdata/golden/level-5/*.jsonl
+	bin/cpnode replay --verify --feature-level 6 test/testdata/golden/level-5/*.jsonl test/testdata/golden/level-6/*.jsonl
+	bin/cpnode replay --verify --feature-level 7 test/testdata/golden/level-3/maintenance-*.jsonl test/testdata/golden/level-6/*.jsonl test/testdata/golden/level-7/*.jsonl
+	bin/cpnode replay --verify --feature-level 8 test/testdata/golden/level-8/*.jsonl
+	bin/cpnode replay --verify --feature-level 9 test/testdata/golden/level-9/*.jsonl
+	bin/cpnode replay --verify --feature-level 10 test/testdata/golden/level-10/*.jsonl
 
 # A run that is bounded by time would end red now and then, though nothing was found.
 fuzz: ## Run every fuzz target FUZZTIME times.
@@ -114,7 +114,7 @@ cover: ## Measure the test coverage of PACKAGES.
 	go tool cover -func bin/cover.out | tail -1
 
 mutants: ## Break the code in one place after the other; a named test must notice each. SHARE=3/64 runs a part.
-	go run ./test/mutants -share $(SHARE)
+	go run ./test/checks/mutants -share $(SHARE)
 
 ##@ Faults (docs/failure-testing.md)
 
@@ -196,54 +196,54 @@ jepsen-recovery:
 # Connect follow. Without ADDR they also meet crashes, brokers that come and go, a restore and compaction, franz-go runs
 # its own tests of the consumer protocol, and responses are compared with those of Apache Kafka.
 clients: build ## Run Kafka clients, applications and query engines against a node, or against the broker at ADDR.
-	test/clients/run "$(ADDR)"
-	test/clients/applications "$(ADDR)"
-	$(if $(ADDR),,BROKERS=3 KILL_EVERY=60 test/clients/applications)
-	$(if $(ADDR),,test/clients/scaling)
-	$(if $(ADDR),,test/clients/zones)
-	$(if $(ADDR),,test/clients/restore)
-	$(if $(ADDR),,test/clients/flink-restore)
-	$(if $(ADDR),,test/clients/compacted)
-	$(if $(ADDR),,test/clients/copied)
-	$(if $(ADDR),,test/clients/upgrade)
-	$(if $(ADDR),,test/clients/rolling)
-	$(if $(ADDR),,test/clients/groups)
-	$(if $(ADDR),,test/clients/tools)
-	$(if $(ADDR),,test/clients/collector)
-	$(if $(ADDR),,test/clients/shares)
-	$(if $(ADDR),,test/clients/streams-groups)
-	$(if $(ADDR),,test/clients/franz-go-suite)
-	$(if $(ADDR),,test/clients/librdkafka-suite)
-	$(if $(ADDR),,test/clients/latency)
-	$(if $(ADDR),,test/clients/listeners)
-	$(if $(ADDR),,test/clients/quotas)
-	$(if $(ADDR),,test/clients/errors)
-	$(if $(ADDR),,test/clients/oauth)
-	$(if $(ADDR),,test/clients/logins)
-	$(if $(ADDR),,test/clients/connecting)
-	$(if $(ADDR),,test/clients/schemas)
-	$(if $(ADDR),,test/clients/tables)
-	$(if $(ADDR),,test/clients/glue)
-	$(if $(ADDR),,test/clients/copies)
-	$(if $(ADDR),,test/clients/avro-compatibility)
-	$(if $(ADDR),,test/clients/connect)
-	$(if $(ADDR),,test/clients/migration)
-	$(if $(ADDR),,test/clients/rehearsal)
-	$(if $(ADDR),,test/clients/schemas-migration)
-	$(if $(ADDR),,test/clients/sr-suite)
-	$(if $(ADDR),,test/clients/wordcount 60 3)
-	$(if $(ADDR),,test/differential/run)
+	test/e2e/clients/run "$(ADDR)"
+	test/e2e/clients/applications "$(ADDR)"
+	$(if $(ADDR),,BROKERS=3 KILL_EVERY=60 test/e2e/clients/applications)
+	$(if $(ADDR),,test/e2e/clients/scaling)
+	$(if $(ADDR),,test/e2e/clients/zones)
+	$(if $(ADDR),,test/e2e/clients/restore)
+	$(if $(ADDR),,test/e2e/clients/flink-restore)
+	$(if $(ADDR),,test/e2e/clients/compacted)
+	$(if $(ADDR),,test/e2e/clients/copied)
+	$(if $(ADDR),,test/e2e/clients/upgrade)
+	$(if $(ADDR),,test/e2e/clients/rolling)
+	$(if $(ADDR),,test/e2e/clients/groups)
+	$(if $(ADDR),,test/e2e/clients/tools)
+	$(if $(ADDR),,test/e2e/clients/collector)
+	$(if $(ADDR),,test/e2e/clients/shares)
+	$(if $(ADDR),,test/e2e/clients/streams-groups)
+	$(if $(ADDR),,test/e2e/clients/franz-go-suite)
+	$(if $(ADDR),,test/e2e/clients/librdkafka-suite)
+	$(if $(ADDR),,test/e2e/clients/latency)
+	$(if $(ADDR),,test/e2e/clients/listeners)
+	$(if $(ADDR),,test/e2e/clients/quotas)
+	$(if $(ADDR),,test/e2e/clients/errors)
+	$(if $(ADDR),,test/e2e/clients/oauth)
+	$(if $(ADDR),,test/e2e/clients/logins)
+	$(if $(ADDR),,test/e2e/clients/connecting)
+	$(if $(ADDR),,test/e2e/clients/schemas)
+	$(if $(ADDR),,test/e2e/clients/tables)
+	$(if $(ADDR),,test/e2e/clients/glue)
+	$(if $(ADDR),,test/e2e/clients/copies)
+	$(if $(ADDR),,test/e2e/clients/avro-compatibility)
+	$(if $(ADDR),,test/e2e/clients/connect)
+	$(if $(ADDR),,test/e2e/clients/migration)
+	$(if $(ADDR),,test/e2e/clients/rehearsal)
+	$(if $(ADDR),,test/e2e/clients/schemas-migration)
+	$(if $(ADDR),,test/e2e/clients/sr-suite)
+	$(if $(ADDR),,test/e2e/clients/wordcount 60 3)
+	$(if $(ADDR),,test/e2e/differential/run)
 
 conformance: build ## Run Apache Kafka's own integration tests. ONLY=Transactions selects by name, and SHARE=1/4 runs a part.
-	SHARE=$(SHARE) test/conformance/run '$(value ONLY)'
+	SHARE=$(SHARE) test/e2e/conformance/run '$(value ONLY)'
 
 stores: build ## Run the object stores' acceptance suite, and a node, on MinIO, Garage, Ceph, SeaweedFS, Azurite and fake-gcs-server.
-	test/stores/run
-	STORES_ONLY='minio azurite fake-gcs-server' test/stores/run test/stores/acceptance
+	test/e2e/stores/run
+	STORES_ONLY='minio azurite fake-gcs-server' test/e2e/stores/run test/e2e/stores/acceptance
 
 page: build ## Check the web UI's types, and use it in Chromium. It needs npm, and leaves its pictures in bin/page.
-	cd test/browser && npm ci --silent --ignore-scripts && npx --no tsc
-	go run ./test/browser
+	cd test/e2e/browser && npm ci --silent --ignore-scripts && npx --no tsc
+	go run ./test/e2e/browser
 
 rules: ## Check and test the alert rules; promtool is in Debian's package prometheus.
 	promtool check config --syntax-only deploy/prometheus/prometheus.yml
@@ -251,7 +251,7 @@ rules: ## Check and test the alert rules; promtool is in Debian's package promet
 	promtool test rules deploy/prometheus/rules_test.yml
 
 tutorial-test: build ## Run the commands of README and the tutorial, on cpnode's default ports.
-	test/manual/run
+	test/e2e/manual/run
 
 guide-test: ## Follow the rest of the guide on containers with systemd.
 	ARCHS=amd64 tools/release/build
@@ -287,7 +287,7 @@ bin/venv/bin/kubernetes-validate:
 bench: ## Run the Go benchmarks of PACKAGES.
 	go test -run '^$$' -bench . -benchmem $(PACKAGES)
 
-bench-kafka: ## Measure three brokers on a bucket as slow as S3. It takes BENCH="--kafka test/kafka/peer --only tail".
+bench-kafka: ## Measure three brokers on a bucket as slow as S3. It takes BENCH="--kafka test/e2e/kafka/peer --only tail".
 	go run ./bench $(BENCH)
 
 ##@ Releases (docs/releasing.md)

@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/cpnode/cpnode/test/oidc"
+	"github.com/cpnode/cpnode/test/framework/oidc"
 )
 
 type auditEvents []AuditEvent

@@ -8,7 +8,7 @@ import (
 
 	"github.com/cpnode/cpnode/access/oauth"
 	"github.com/cpnode/cpnode/ops"
-	"github.com/cpnode/cpnode/test/oidc"
+	"github.com/cpnode/cpnode/test/framework/oidc"
 )
 
 func TestACLsOfGroups(t *testing.T) {

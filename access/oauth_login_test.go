@@ -9,7 +9,7 @@ import (
 
 	"github.com/cpnode/cpnode/access/oauth"
 	"github.com/cpnode/cpnode/ops"
-	"github.com/cpnode/cpnode/test/oidc"
+	"github.com/cpnode/cpnode/test/framework/oidc"
 )
 
 func TestOAuthTokenIsNoStoredUser(t *testing.T) {

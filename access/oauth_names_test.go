@@ -16,7 +16,7 @@ import (
 	"github.com/cpnode/cpnode/access/oauth"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
-	"github.com/cpnode/cpnode/test/oidc"
+	"github.com/cpnode/cpnode/test/framework/oidc"
 )
 
 // oauthWorld is a cluster with a provider, which has been at the given feature levels.

@@ -15,7 +15,7 @@ import (
 
 	"github.com/cpnode/cpnode/api/wire"
 	"github.com/cpnode/cpnode/ops"
-	"github.com/cpnode/cpnode/test/simtime"
+	"github.com/cpnode/cpnode/test/framework/simtime"
 )
 
 func TestCommitsThatComeAtOnceShareARequest(t *testing.T) {

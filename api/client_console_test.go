@@ -9,7 +9,7 @@ import (
 
 	"github.com/cpnode/cpnode/api/console"
 	"github.com/cpnode/cpnode/ops"
-	"github.com/cpnode/cpnode/test/simtime"
+	"github.com/cpnode/cpnode/test/framework/simtime"
 )
 
 func TestVisibleReadsAreNeverOutOfDate(t *testing.T) {

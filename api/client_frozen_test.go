@@ -13,7 +13,7 @@ import (
 
 	"github.com/cpnode/cpnode/internal/net/hostnet"
 	"github.com/cpnode/cpnode/ops"
-	"github.com/cpnode/cpnode/test/simtime"
+	"github.com/cpnode/cpnode/test/framework/simtime"
 )
 
 // frozenEndpoint takes requests, as the kernel does for a process that is stopped, and never answers.

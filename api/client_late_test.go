@@ -17,7 +17,7 @@ import (
 
 	"github.com/cpnode/cpnode/api/internal/protocol"
 	"github.com/cpnode/cpnode/ops"
-	"github.com/cpnode/cpnode/test/simtime"
+	"github.com/cpnode/cpnode/test/framework/simtime"
 )
 
 // remoteWithLateAttempt returns a Remote behind a proxy. That breaks the connection of the first create-topics, and delivers the request

@@ -18,7 +18,7 @@ import (
 	"github.com/cpnode/cpnode/api/wire"
 	"github.com/cpnode/cpnode/internal/net/hostnet"
 	"github.com/cpnode/cpnode/ops"
-	"github.com/cpnode/cpnode/test/simtime"
+	"github.com/cpnode/cpnode/test/framework/simtime"
 )
 
 func newClient(t testing.TB, config ClientConfig) *Client {

@@ -10,7 +10,7 @@ import (
 	"github.com/cpnode/cpnode/api/wire"
 	"github.com/cpnode/cpnode/internal/health/outlier"
 	"github.com/cpnode/cpnode/ops"
-	"github.com/cpnode/cpnode/test/simtime"
+	"github.com/cpnode/cpnode/test/framework/simtime"
 )
 
 // The reports are those of release 0.5.0.

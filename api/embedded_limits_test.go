@@ -8,7 +8,7 @@ import (
 
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode"
-	"github.com/cpnode/cpnode/test/simtime"
+	"github.com/cpnode/cpnode/test/framework/simtime"
 )
 
 func TestEmbeddedHasTheLimitsOfItsNode(t *testing.T) {

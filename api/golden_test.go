@@ -15,7 +15,7 @@ import (
 
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode"
-	"github.com/cpnode/cpnode/test/simtime"
+	"github.com/cpnode/cpnode/test/framework/simtime"
 )
 
 var update = flag.Bool("update", false, "write the answers into examples.jsonl")
@@ -57,7 +57,7 @@ func TestGoldenTracesOverHTTP(t *testing.T) {
 	}
 	var files []string
 	for _, pattern := range goldenOfRelease {
-		found, err := filepath.Glob("../testdata/golden/" + pattern + ".jsonl")
+		found, err := filepath.Glob("../test/testdata/golden/" + pattern + ".jsonl")
 		require.NoError(t, err)
 		require.NotEmpty(t, found)
 		files = append(files, found...)

@@ -17,7 +17,7 @@ import (
 	"github.com/cpnode/cpnode/api/internal/protocol"
 	"github.com/cpnode/cpnode/api/internal/reference"
 	"github.com/cpnode/cpnode/api/wire"
-	"github.com/cpnode/cpnode/test/simtime"
+	"github.com/cpnode/cpnode/test/framework/simtime"
 )
 
 const documentURL = "cpnode://openapi.json"

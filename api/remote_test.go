@@ -25,8 +25,8 @@ import (
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode"
 	"github.com/cpnode/cpnode/store"
-	"github.com/cpnode/cpnode/test/certs"
-	"github.com/cpnode/cpnode/test/simtime"
+	"github.com/cpnode/cpnode/test/framework/certs"
+	"github.com/cpnode/cpnode/test/framework/simtime"
 )
 
 func remoteAt(t *testing.T, token string, endpoints ...string) *Remote {

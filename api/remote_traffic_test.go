@@ -17,7 +17,7 @@ import (
 	"github.com/cpnode/cpnode/internal/net/nodebytes"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode"
-	"github.com/cpnode/cpnode/test/simtime"
+	"github.com/cpnode/cpnode/test/framework/simtime"
 )
 
 // countingNetwork counts the bytes of the connections that it dials.

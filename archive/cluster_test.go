@@ -26,7 +26,7 @@ import (
 	"github.com/cpnode/cpnode/raftnode"
 	"github.com/cpnode/cpnode/server"
 	"github.com/cpnode/cpnode/store"
-	"github.com/cpnode/cpnode/test/simtime"
+	"github.com/cpnode/cpnode/test/framework/simtime"
 )
 
 func TestMain(m *testing.M) {

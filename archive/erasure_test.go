@@ -14,7 +14,7 @@ import (
 	"github.com/cpnode/cpnode/archive"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/server"
-	"github.com/cpnode/cpnode/test/simtime"
+	"github.com/cpnode/cpnode/test/framework/simtime"
 )
 
 func TestOldBaseIsReplacedOnceAndKeptForTheWindow(t *testing.T) {

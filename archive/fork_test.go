@@ -12,7 +12,7 @@ import (
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/archive"
 	"github.com/cpnode/cpnode/server"
-	"github.com/cpnode/cpnode/test/simtime"
+	"github.com/cpnode/cpnode/test/framework/simtime"
 )
 
 // stopAndCopy returns the configuration of a copy of the node's data directory.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/cpnode/cpnode/archive"
 	"github.com/cpnode/cpnode/raftnode/datadir"
-	"github.com/cpnode/cpnode/test/simtime"
+	"github.com/cpnode/cpnode/test/framework/simtime"
 )
 
 func TestAnObjectOfTheWrongSizeIsNotCopied(t *testing.T) {

@@ -22,7 +22,7 @@ import (
 	"github.com/cpnode/cpnode/server"
 	"github.com/cpnode/cpnode/store"
 	"github.com/cpnode/cpnode/tables"
-	"github.com/cpnode/cpnode/test/simtime"
+	"github.com/cpnode/cpnode/test/framework/simtime"
 )
 
 // mirrored is a cluster's store and its copy, whose clock the test moves.

@@ -9,7 +9,7 @@ import (
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/server"
-	"github.com/cpnode/cpnode/test/simtime"
+	"github.com/cpnode/cpnode/test/framework/simtime"
 )
 
 // unhurried lets minutes of simulated time pass quickly.

@@ -11,7 +11,7 @@ import (
 	"github.com/cpnode/cpnode/archive"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/server"
-	"github.com/cpnode/cpnode/test/simtime"
+	"github.com/cpnode/cpnode/test/framework/simtime"
 )
 
 // writeInline commits that many MiB of inline records.

@@ -1,7 +1,7 @@
 // Command bench is `cpnode bench` for a checkout: it builds the brokers from source, offers more workloads,
 // and runs the Kafka port suite by default.
 //
-//	go run ./bench [--kafka test/kafka/peer] [--only NAME,...] [--quick] [--profile DIR]
+//	go run ./bench [--kafka test/e2e/kafka/peer] [--only NAME,...] [--quick] [--profile DIR]
 //
 // --kafka compares with Apache Kafka. `--only speed` prints the table of the targets for speed, and each of its rows
 // names the work that measures that row alone.

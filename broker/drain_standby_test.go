@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/cpnode/cpnode/test/simtime"
+	"github.com/cpnode/cpnode/test/framework/simtime"
 )
 
 func TestLastBrokerDrainsToAStandby(t *testing.T) {

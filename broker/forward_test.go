@@ -22,7 +22,7 @@ import (
 	"github.com/cpnode/cpnode/broker/internal/link"
 	"github.com/cpnode/cpnode/internal/net/peerlink"
 	"github.com/cpnode/cpnode/objectstore"
-	"github.com/cpnode/cpnode/test/simtime"
+	"github.com/cpnode/cpnode/test/framework/simtime"
 )
 
 // pool is brokers behind a load balancer that takes them in turn.

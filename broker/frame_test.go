@@ -17,7 +17,7 @@ import (
 	"github.com/cpnode/cpnode/broker/internal/shape"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/raftnode"
-	"github.com/cpnode/cpnode/test/simtime"
+	"github.com/cpnode/cpnode/test/framework/simtime"
 )
 
 const mebibyte = 1 << 20

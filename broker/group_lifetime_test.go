@@ -14,7 +14,7 @@ import (
 	"github.com/cpnode/cpnode/pruner"
 	"github.com/cpnode/cpnode/raftnode"
 	"github.com/cpnode/cpnode/store"
-	"github.com/cpnode/cpnode/test/simtime"
+	"github.com/cpnode/cpnode/test/framework/simtime"
 	"github.com/cpnode/cpnode/worker"
 )
 

@@ -11,7 +11,7 @@ import (
 
 	"github.com/cpnode/cpnode/broker/internal/cluster"
 	"github.com/cpnode/cpnode/raftnode"
-	"github.com/cpnode/cpnode/test/simtime"
+	"github.com/cpnode/cpnode/test/framework/simtime"
 )
 
 func TestAddedBrokerTakesAShareOfTheGroups(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 	"github.com/cpnode/cpnode/access"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
-	"github.com/cpnode/cpnode/test/simtime"
+	"github.com/cpnode/cpnode/test/framework/simtime"
 )
 
 func TestMessagesLackTheCodesOfTheControlPlane(t *testing.T) {

@@ -25,8 +25,8 @@ import (
 	"github.com/cpnode/cpnode/broker/internal/memory"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
-	"github.com/cpnode/cpnode/test/certs"
-	"github.com/cpnode/cpnode/test/simtime"
+	"github.com/cpnode/cpnode/test/framework/certs"
+	"github.com/cpnode/cpnode/test/framework/simtime"
 )
 
 // public says that it listens on all addresses.

@@ -16,7 +16,7 @@ import (
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode"
 	"github.com/cpnode/cpnode/store"
-	"github.com/cpnode/cpnode/test/simtime"
+	"github.com/cpnode/cpnode/test/framework/simtime"
 )
 
 // migrating has a copy of t0 on a broker without disks. Its source is another cluster, and the test is the controller.

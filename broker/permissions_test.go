@@ -19,7 +19,7 @@ import (
 	"github.com/cpnode/cpnode/access"
 	"github.com/cpnode/cpnode/internal/kafka/recordbatch/batchtest"
 	"github.com/cpnode/cpnode/objectstore"
-	"github.com/cpnode/cpnode/test/simtime"
+	"github.com/cpnode/cpnode/test/framework/simtime"
 )
 
 var recordFrom = flag.String("record-from", "", "PLAINTEXT,SASL_PLAINTEXT addresses of an empty Apache Kafka with its authorizer, "+

@@ -9,7 +9,7 @@ import (
 
 	"github.com/cpnode/cpnode/internal/kafka/recordbatch/batchtest"
 	"github.com/cpnode/cpnode/raftnode"
-	"github.com/cpnode/cpnode/test/simtime"
+	"github.com/cpnode/cpnode/test/framework/simtime"
 )
 
 // pacedTimes fills the window of a producer that has caught up, and returns the sum of its throttle times.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/cpnode/cpnode/broker/internal/clientlib"
 	"github.com/cpnode/cpnode/internal/kafka/recordbatch/batchtest"
-	"github.com/cpnode/cpnode/test/simtime"
+	"github.com/cpnode/cpnode/test/framework/simtime"
 )
 
 func TestLibrdkafkaAbortsATransactionThatWasNotOpened(t *testing.T) {

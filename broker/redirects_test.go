@@ -11,7 +11,7 @@ import (
 	"github.com/cpnode/cpnode/broker/internal/redirect"
 	"github.com/cpnode/cpnode/internal/kafka/recordbatch/batchtest"
 	"github.com/cpnode/cpnode/ops"
-	"github.com/cpnode/cpnode/test/simtime"
+	"github.com/cpnode/cpnode/test/framework/simtime"
 )
 
 // join starts a broker without a disk, and waits until b redirects its clients. It returns the partition of t0 that the

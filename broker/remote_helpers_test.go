@@ -21,7 +21,7 @@ import (
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode"
 	"github.com/cpnode/cpnode/store"
-	"github.com/cpnode/cpnode/test/simtime"
+	"github.com/cpnode/cpnode/test/framework/simtime"
 )
 
 // planeOf is the control plane of a test's broker. With CPNODE_TEST_REMOTE=1 these tests run over HTTP instead.

@@ -13,7 +13,7 @@ import (
 	"github.com/cpnode/cpnode/internal/base/wake"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode"
-	"github.com/cpnode/cpnode/test/simtime"
+	"github.com/cpnode/cpnode/test/framework/simtime"
 )
 
 func TestBadAcknowledgementsChangeNothing(t *testing.T) {

@@ -16,7 +16,7 @@ import (
 	"github.com/cpnode/cpnode/internal/kafka/placement"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode"
-	"github.com/cpnode/cpnode/test/simtime"
+	"github.com/cpnode/cpnode/test/framework/simtime"
 )
 
 // joinQueue makes the line's client a member of a group that reads t0. The line leads to the coordinator.

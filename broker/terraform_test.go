@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/cpnode/cpnode/test/simtime"
+	"github.com/cpnode/cpnode/test/framework/simtime"
 )
 
 // declared is what Terraform's Kafka provider compares with a topic's declaration. Any difference makes it plan a change.

@@ -14,7 +14,7 @@ import (
 
 	"github.com/cpnode/cpnode/api/console"
 	"github.com/cpnode/cpnode/ops"
-	"github.com/cpnode/cpnode/test/simtime"
+	"github.com/cpnode/cpnode/test/framework/simtime"
 )
 
 // startZones starts two brokers in each of the zones z0, z1 and z2, with a topic t0.

@@ -23,7 +23,7 @@ import (
 	"github.com/cpnode/cpnode/jepsen/shares"
 	"github.com/cpnode/cpnode/jepsen/tables"
 	"github.com/cpnode/cpnode/jepsen/transactions"
-	"github.com/cpnode/cpnode/test/command"
+	"github.com/cpnode/cpnode/test/framework/command"
 )
 
 // workloads are all; the first is the default. The faults that can meet each of them are nemesis.Kinds.

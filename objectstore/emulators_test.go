@@ -26,7 +26,7 @@ import (
 	_ "github.com/cpnode/cpnode/objectstore/gcs"
 )
 
-// emulator is a server that test/stores/run starts.
+// emulator is a server that test/e2e/stores/run starts.
 type emulator struct {
 	url    string // a format, which takes a bucket and an optional prefix
 	create func(ctx context.Context, bucket string) error

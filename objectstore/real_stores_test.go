@@ -65,7 +65,7 @@ func (b *realBucket) run(program string, args ...string) string {
 }
 
 // flip corrupts one bit wherever the text is stored on the server's disk.
-func (b *realBucket) flip(text string) { b.run("../test/stores/flip", b.path(""), text) }
+func (b *realBucket) flip(text string) { b.run("../test/e2e/stores/flip", b.path(""), text) }
 
 // deleteUnfound does what Ceph requires of its operator when no replica of an object is intact. Until then, every request for that
 // object hangs, including a PUT. It waits until a read has met the corruption.

@@ -45,7 +45,7 @@ func TestGoldenTraces(t *testing.T) {
 			ops.RetentionLevel: {"level-3/maintenance-*", "level-6/*", "level-7/*"}, ops.MigrationLevel: {"level-8/*"},
 			ops.TablesLevel: {"level-9/*"}, ops.TableRewritesLevel: {"level-10/*"}} {
 			for _, pattern := range patterns {
-				files, err := filepath.Glob("../testdata/golden/" + pattern + ".jsonl")
+				files, err := filepath.Glob("../test/testdata/golden/" + pattern + ".jsonl")
 				require.NoError(t, err)
 				require.NotEmpty(t, files)
 				for _, file := range files {

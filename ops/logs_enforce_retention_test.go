@@ -52,7 +52,7 @@ func TestRetentionKeepsItsCutOff(t *testing.T) {
 func TestRetentionBelowItsLevel(t *testing.T) {
 	n := newNode(t, ops.DefaultSettings())
 	n.level(ops.RetentionLevel - 1)
-	for _, line := range readTrace(t, "../testdata/golden/level-7/retention-1.jsonl") {
+	for _, line := range readTrace(t, "../test/testdata/golden/level-7/retention-1.jsonl") {
 		answer, code := n.do(line.Op, line.NowMs, line.Request)
 		require.Empty(t, code)
 		if line.Op == "enforce-retention" {

@@ -16,7 +16,7 @@ import (
 
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
-	"github.com/cpnode/cpnode/test/model"
+	"github.com/cpnode/cpnode/test/checks/model"
 )
 
 var modelOps = flag.Int("model.ops", 3000, "operations that the model test runs, about")

@@ -10,8 +10,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/cpnode/cpnode/test/certs"
-	"github.com/cpnode/cpnode/test/simtime"
+	"github.com/cpnode/cpnode/test/framework/certs"
+	"github.com/cpnode/cpnode/test/framework/simtime"
 )
 
 func echoQuestions(n *Node) {

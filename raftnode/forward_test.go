@@ -14,7 +14,7 @@ import (
 	"github.com/cpnode/cpnode/internal/base/sleep"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode/peer"
-	"github.com/cpnode/cpnode/test/simtime"
+	"github.com/cpnode/cpnode/test/framework/simtime"
 )
 
 // echo makes a node answer with its name and the request.

@@ -15,7 +15,7 @@ import (
 	"github.com/cpnode/cpnode/internal/health/problem"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode/peer"
-	"github.com/cpnode/cpnode/test/simtime"
+	"github.com/cpnode/cpnode/test/framework/simtime"
 )
 
 // add prepares a further node that knows the members, and starts it.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/cpnode/cpnode/raftnode/datadir"
 	"github.com/cpnode/cpnode/store"
-	"github.com/cpnode/cpnode/test/simtime"
+	"github.com/cpnode/cpnode/test/framework/simtime"
 )
 
 // stoppedDir is the data directory of a node that took entries and snapshots, and

@@ -17,7 +17,7 @@ import (
 
 	"github.com/cpnode/cpnode/internal/net/hostnet"
 	"github.com/cpnode/cpnode/ops"
-	"github.com/cpnode/cpnode/test/simtime"
+	"github.com/cpnode/cpnode/test/framework/simtime"
 )
 
 var (

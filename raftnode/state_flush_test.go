@@ -10,7 +10,7 @@ import (
 	"github.com/cpnode/cpnode/fsm"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
-	"github.com/cpnode/cpnode/test/simtime"
+	"github.com/cpnode/cpnode/test/framework/simtime"
 )
 
 // What was answered is not at once in the state that readers see: whoever may not

@@ -13,7 +13,7 @@ import (
 
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
-	"github.com/cpnode/cpnode/test/simtime"
+	"github.com/cpnode/cpnode/test/framework/simtime"
 )
 
 // verifyLeader is raft's own confirmation, for comparison.

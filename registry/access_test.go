@@ -19,7 +19,7 @@ import (
 	"github.com/cpnode/cpnode/registry"
 	"github.com/cpnode/cpnode/registry/internal/records"
 	"github.com/cpnode/cpnode/server"
-	"github.com/cpnode/cpnode/test/certs"
+	"github.com/cpnode/cpnode/test/framework/certs"
 )
 
 // addUser turns access control on, and returns a client of a new user with these permissions.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/server"
-	"github.com/cpnode/cpnode/test/testbed"
+	"github.com/cpnode/cpnode/test/framework/testbed"
 )
 
 func TestABrokerWithoutDisksDescribesTheSettingsOfTheNodes(t *testing.T) {

@@ -8,8 +8,8 @@ import (
 
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/server"
-	"github.com/cpnode/cpnode/test/certs"
-	"github.com/cpnode/cpnode/test/testbed"
+	"github.com/cpnode/cpnode/test/framework/certs"
+	"github.com/cpnode/cpnode/test/framework/testbed"
 )
 
 func TestReloadKeepsTheAdvertisedHosts(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/cpnode/cpnode/raftnode/peer"
-	"github.com/cpnode/cpnode/test/certs"
+	"github.com/cpnode/cpnode/test/framework/certs"
 )
 
 func TestReloadRejectsTheNodesCAAsClientCA(t *testing.T) {

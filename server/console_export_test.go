@@ -13,7 +13,7 @@ import (
 	"github.com/cpnode/cpnode/access"
 	"github.com/cpnode/cpnode/api/console"
 	"github.com/cpnode/cpnode/ops"
-	"github.com/cpnode/cpnode/test/testbed"
+	"github.com/cpnode/cpnode/test/framework/testbed"
 )
 
 func TestAnExportReportsWhatItOmits(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 
 	"github.com/cpnode/cpnode/api/console"
 	"github.com/cpnode/cpnode/server"
-	"github.com/cpnode/cpnode/test/testbed"
+	"github.com/cpnode/cpnode/test/framework/testbed"
 )
 
 func testFieldFilter(t *testbed.Bed, s *server.Server) {

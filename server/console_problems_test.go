@@ -15,7 +15,7 @@ import (
 	"github.com/cpnode/cpnode/api/console"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
-	"github.com/cpnode/cpnode/test/testbed"
+	"github.com/cpnode/cpnode/test/framework/testbed"
 )
 
 func TestWebUIShowsRejectionsAndThrottlingOfAllBrokers(t *testing.T) {

@@ -19,7 +19,7 @@ import (
 	"github.com/cpnode/cpnode/api/cost"
 	"github.com/cpnode/cpnode/internal/net/nodebytes"
 	"github.com/cpnode/cpnode/server"
-	"github.com/cpnode/cpnode/test/testbed"
+	"github.com/cpnode/cpnode/test/framework/testbed"
 )
 
 func TestTheBillHasTheFirstRecordsOfANewNode(t *testing.T) {

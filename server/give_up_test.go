@@ -11,7 +11,7 @@ import (
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/scrub"
-	"github.com/cpnode/cpnode/test/testbed"
+	"github.com/cpnode/cpnode/test/framework/testbed"
 )
 
 // failingObject is a store in which each download of one object fails. So does its look-up, if the error is ErrNotFound.

@@ -17,8 +17,8 @@ import (
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/server"
-	"github.com/cpnode/cpnode/test/certs"
-	"github.com/cpnode/cpnode/test/testbed"
+	"github.com/cpnode/cpnode/test/framework/certs"
+	"github.com/cpnode/cpnode/test/framework/testbed"
 )
 
 // dial returns a connection to one address, which follows no metadata.

@@ -12,8 +12,8 @@ import (
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/server"
-	"github.com/cpnode/cpnode/test/oidc"
-	"github.com/cpnode/cpnode/test/testbed"
+	"github.com/cpnode/cpnode/test/framework/oidc"
+	"github.com/cpnode/cpnode/test/framework/testbed"
 )
 
 func TestHTTPTakesOAuthTokens(t *testing.T) {

@@ -16,7 +16,7 @@ import (
 
 	"github.com/cpnode/cpnode/internal/kafka/topicname"
 	"github.com/cpnode/cpnode/server"
-	"github.com/cpnode/cpnode/test/testbed"
+	"github.com/cpnode/cpnode/test/framework/testbed"
 )
 
 // lagMonitor follows __consumer_offsets, which it creates by asking for it. It expects one partition of one topic for each group.

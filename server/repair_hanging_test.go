@@ -17,7 +17,7 @@ import (
 	"github.com/cpnode/cpnode/server"
 	"github.com/cpnode/cpnode/server/tableoverride"
 	"github.com/cpnode/cpnode/tables"
-	"github.com/cpnode/cpnode/test/testbed"
+	"github.com/cpnode/cpnode/test/framework/testbed"
 )
 
 // hangingNode is a node with the records "first", "second" and "third", each in its own object. The requests for an object of the bucket

@@ -24,7 +24,7 @@ import (
 	"github.com/cpnode/cpnode/scrub"
 	"github.com/cpnode/cpnode/server"
 	"github.com/cpnode/cpnode/tables"
-	"github.com/cpnode/cpnode/test/testbed"
+	"github.com/cpnode/cpnode/test/framework/testbed"
 )
 
 // readOnlyCopy is a mirror's copy that fails its test if a node tries to change it. beforeGet may be set to delay or fail downloads.

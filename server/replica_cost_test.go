@@ -17,7 +17,7 @@ import (
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/server"
 	"github.com/cpnode/cpnode/server/internal/storehealth"
-	"github.com/cpnode/cpnode/test/testbed"
+	"github.com/cpnode/cpnode/test/framework/testbed"
 )
 
 // requestCounter counts the requests that reach a store.

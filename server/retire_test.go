@@ -8,7 +8,7 @@ import (
 
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/objectstore"
-	"github.com/cpnode/cpnode/test/testbed"
+	"github.com/cpnode/cpnode/test/framework/testbed"
 )
 
 func TestARunningNodeStopsItsBrokerBeforeItIsRemoved(t *testing.T) {

@@ -18,7 +18,7 @@ import (
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/scrub"
 	"github.com/cpnode/cpnode/server"
-	"github.com/cpnode/cpnode/test/testbed"
+	"github.com/cpnode/cpnode/test/framework/testbed"
 )
 
 // damagedNode is a node whose topic orders has one partition, and one object for each write.

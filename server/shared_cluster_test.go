@@ -16,7 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/cpnode/cpnode/api"
-	"github.com/cpnode/cpnode/test/testbed"
+	"github.com/cpnode/cpnode/test/framework/testbed"
 )
 
 func createTopicAt(t *testbed.Bed, at *kgo.Broker, name string, partitions int32, config ...string) *kmsg.CreateTopicsResponse {

@@ -14,7 +14,7 @@ import (
 
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/server"
-	"github.com/cpnode/cpnode/test/testbed"
+	"github.com/cpnode/cpnode/test/framework/testbed"
 )
 
 // The lag survey reads the records at which a group has stalled. No metric counted those requests.

@@ -10,8 +10,8 @@ import (
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/server"
 	"github.com/cpnode/cpnode/server/tableoverride"
-	"github.com/cpnode/cpnode/test/fakeglue"
-	"github.com/cpnode/cpnode/test/testbed"
+	"github.com/cpnode/cpnode/test/framework/fakeglue"
+	"github.com/cpnode/cpnode/test/framework/testbed"
 )
 
 var glueSettings = server.TableGlue{Database: fakeglue.Database, Region: "eu-west-1", Endpoint: "http://127.0.0.1:1"}

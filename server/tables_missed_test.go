@@ -11,7 +11,7 @@ import (
 
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/ops"
-	"github.com/cpnode/cpnode/test/testbed"
+	"github.com/cpnode/cpnode/test/framework/testbed"
 )
 
 // startJSONTable starts a node whose table orders has plain JSON.

@@ -9,8 +9,8 @@ import (
 
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
-	"github.com/cpnode/cpnode/test/tablerows"
-	"github.com/cpnode/cpnode/test/testbed"
+	"github.com/cpnode/cpnode/test/framework/tablerows"
+	"github.com/cpnode/cpnode/test/framework/testbed"
 )
 
 // commit returns the table once it has these values too.

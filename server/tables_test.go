@@ -27,8 +27,8 @@ import (
 	"github.com/cpnode/cpnode/server"
 	"github.com/cpnode/cpnode/store"
 	"github.com/cpnode/cpnode/tables"
-	"github.com/cpnode/cpnode/test/tablerows"
-	"github.com/cpnode/cpnode/test/testbed"
+	"github.com/cpnode/cpnode/test/framework/tablerows"
+	"github.com/cpnode/cpnode/test/framework/testbed"
 )
 
 // tableNode is a node whose topic orders is a table, in a store of its own.

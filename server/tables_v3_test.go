@@ -15,8 +15,8 @@ import (
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/server"
-	"github.com/cpnode/cpnode/test/tablerows"
-	"github.com/cpnode/cpnode/test/testbed"
+	"github.com/cpnode/cpnode/test/framework/tablerows"
+	"github.com/cpnode/cpnode/test/framework/testbed"
 )
 
 func (n *tableNode) drop() *ops.DescribeTableResponse {

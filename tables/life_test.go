@@ -19,7 +19,7 @@ import (
 	"github.com/cpnode/cpnode/tables/internal/datafile"
 	"github.com/cpnode/cpnode/tables/internal/iceberg"
 	"github.com/cpnode/cpnode/tables/internal/maintain"
-	"github.com/cpnode/cpnode/test/tablerows"
+	"github.com/cpnode/cpnode/test/framework/tablerows"
 )
 
 var (

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/cpnode/cpnode/test/releases"
+	"github.com/cpnode/cpnode/test/framework/releases"
 )
 
 func TestReleasedRoutes(t *testing.T) {

@@ -17,7 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/cpnode/cpnode/access/oauth"
-	"github.com/cpnode/cpnode/test/oidc"
+	"github.com/cpnode/cpnode/test/framework/oidc"
 )
 
 const logoutEvent = "http://schemas.openid.net/event/backchannel-logout"

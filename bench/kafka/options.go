@@ -3,7 +3,7 @@
 // Each workload gets a new cluster and a new bucket; works.go lists them. A missed target is a
 // result. A lost or misplaced record is an error.
 //
-// --kafka SCRIPT compares with Apache Kafka. The repository's script is test/kafka/peer, and another one must do the same.
+// --kafka SCRIPT compares with Apache Kafka. The repository's script is test/e2e/kafka/peer, and another one must do the same.
 // `SCRIPT start DIR PORT 1|3` takes two ports a broker from PORT on, prints the
 // brokers' addresses and leaves their process ids in DIR/*.pid. `SCRIPT stop DIR` ends them.
 // It runs `java` with the broker's properties as the last argument.
@@ -54,7 +54,7 @@ type Options struct {
 
 // AddFlags binds all options but Quick and Baseline to flags.
 func (o *Options) AddFlags(flags *pflag.FlagSet) {
-	flags.StringVar(&o.Script, "kafka", "", "`script` that runs Apache Kafka and its tools: test/kafka/peer in a checkout")
+	flags.StringVar(&o.Script, "kafka", "", "`script` that runs Apache Kafka and its tools: test/e2e/kafka/peer in a checkout")
 	flags.StringVar(&o.Binary, "cpnode", "", "`binary` of the brokers (default: this cpnode, or one built from the checkout)")
 	flags.StringVar(&o.Only, "only", "",
 		"Kafka `workloads` to run, comma-separated\ndefault: "+o.workNames(false)+"\nothers: "+o.workNames(true))
@@ -192,7 +192,7 @@ func (o Options) selectWorks() (selected []work, _ error) {
 				return nil, fmt.Errorf("--only: %q is named twice", w.name)
 			}
 			if w.needsKafka && o.Script == "" {
-				return nil, fmt.Errorf("--only: %s needs --kafka SCRIPT, which is test/kafka/peer in a checkout", w.name)
+				return nil, fmt.Errorf("--only: %s needs --kafka SCRIPT, which is test/e2e/kafka/peer in a checkout", w.name)
 			}
 			selected = append(selected, w)
 		}

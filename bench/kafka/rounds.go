@@ -17,7 +17,7 @@ import (
 )
 
 // roundsScript runs the clients, and describes its arguments. The path is relative to the root of a checkout.
-const roundsScript = "test/clients/rounds"
+const roundsScript = "test/e2e/clients/rounds"
 
 // The clients of roundsScript, and the endings of its rounds.
 const (

@@ -44,7 +44,7 @@ func (u *upsertLoad) compareScans(ctx context.Context) error {
 }
 
 func medianScans(ctx context.Context, targets ...scanTarget) (medians []scanTime, _ error) {
-	home, err := exec.CommandContext(ctx, "test/clients/run", "--home", "duckdb").Output()
+	home, err := exec.CommandContext(ctx, "test/e2e/clients/run", "--home", "duckdb").Output()
 	if err != nil {
 		return nil, fmt.Errorf("installing DuckDB, which needs the root of a checkout as the working directory: %w", err)
 	}

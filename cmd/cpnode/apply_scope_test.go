@@ -14,7 +14,7 @@ import (
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/lists"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/planner"
 	"github.com/cpnode/cpnode/ops"
-	"github.com/cpnode/cpnode/test/releases"
+	"github.com/cpnode/cpnode/test/framework/releases"
 )
 
 func TestApplyTakesSeveralFiles(t *testing.T) {

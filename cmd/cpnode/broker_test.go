@@ -21,7 +21,7 @@ import (
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/internal/net/loopback"
 	nodes "github.com/cpnode/cpnode/server/localcluster"
-	"github.com/cpnode/cpnode/test/certs"
+	"github.com/cpnode/cpnode/test/framework/certs"
 )
 
 // diskless is nodes without a Kafka port, and the file that they share with their brokers.

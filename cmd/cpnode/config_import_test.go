@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/cpnode/cpnode/cmd/cpnode/config"
-	"github.com/cpnode/cpnode/test/certs"
+	"github.com/cpnode/cpnode/test/framework/certs"
 )
 
 const productionProperties = `# broker 3

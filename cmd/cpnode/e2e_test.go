@@ -176,7 +176,7 @@ func TestDataDirectoryOfARunningNode(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "data")
 	n := startDev(t, dir)
 	serve := []string{"serve", "--node-id", "dev", "--data-dir", dir, "--http-addr", "127.0.0.1:0", "--raft-addr", "127.0.0.1:0"}
-	for _, args := range [][]string{serve, {"check", dir}, {"replay", "--data-dir", dir, "../../testdata/golden/datapath-11.jsonl"}} {
+	for _, args := range [][]string{serve, {"check", dir}, {"replay", "--data-dir", dir, "../../test/testdata/golden/datapath-11.jsonl"}} {
 		r := cpnode(t, args...)
 		require.Equal(t, exitFailed, r.code, args)
 		require.Contains(t, r.stderr, "data directory is in use by another process: "+dir)

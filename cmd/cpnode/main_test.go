@@ -189,7 +189,7 @@ func TestConfigCommands(t *testing.T) {
 
 func TestReplayVerify(t *testing.T) {
 	t.Parallel()
-	const golden = "../../testdata/golden/maintenance-21.jsonl"
+	const golden = "../../test/testdata/golden/maintenance-21.jsonl"
 	require.Contains(t, mustRun(t, "replay", "--verify", "--feature-level", "2", golden),
 		"maintenance-21.jsonl: 514 operations, no difference")
 

@@ -9,7 +9,7 @@ import (
 	"github.com/cpnode/cpnode/admin/acladmin"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/command/cluster"
 	"github.com/cpnode/cpnode/ops"
-	"github.com/cpnode/cpnode/test/oidc"
+	"github.com/cpnode/cpnode/test/framework/oidc"
 )
 
 // registerDisklessBroker adds a broker that is no member of the cluster.

@@ -28,7 +28,7 @@ import (
 
 var recordLog = flag.Bool("record", false, "record the log of this release's feature level, unless there is one")
 
-const logsDir = "../../testdata/logs"
+const logsDir = "../../test/testdata/logs"
 
 // recordedDigests is the digest that each recorded log comes to, by its file's name.
 func recordedDigests(t *testing.T) map[string]string {
@@ -90,8 +90,8 @@ func commandsOf(t *testing.T, path string) map[string]bool {
 func recordLevel(t *testing.T) {
 	name := fmt.Sprintf("level-%d.jsonl", ops.FeatureLevel)
 	nodes, clock := openThree(t)
-	for _, trace := range []string{"../../testdata/golden/switch-1.jsonl", "../../api/examples.jsonl",
-		"../../testdata/golden/maintenance-21.jsonl", "../../testdata/golden/datapath-11.jsonl"} {
+	for _, trace := range []string{"../../test/testdata/golden/switch-1.jsonl", "../../api/examples.jsonl",
+		"../../test/testdata/golden/maintenance-21.jsonl", "../../test/testdata/golden/datapath-11.jsonl"} {
 		proposeTrace(t, nodes, clock, trace)
 		propose(t, nodes, &ops.CheckpointDigest{})
 	}

@@ -17,7 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	nodes "github.com/cpnode/cpnode/server/localcluster"
-	"github.com/cpnode/cpnode/test/releases"
+	"github.com/cpnode/cpnode/test/framework/releases"
 )
 
 // The procedure of a release must work on the day of the release.

@@ -10,8 +10,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/cpnode/cpnode/test/releases"
-	"github.com/cpnode/cpnode/test/releases/goapi"
+	"github.com/cpnode/cpnode/test/framework/releases"
+	"github.com/cpnode/cpnode/test/framework/releases/goapi"
 )
 
 var (

@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	nodes "github.com/cpnode/cpnode/server/localcluster"
-	"github.com/cpnode/cpnode/test/releases"
+	"github.com/cpnode/cpnode/test/framework/releases"
 )
 
 const (

@@ -15,7 +15,7 @@ import (
 
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/cmd/cpnode/config"
-	"github.com/cpnode/cpnode/test/releases"
+	"github.com/cpnode/cpnode/test/framework/releases"
 )
 
 func TestReleasedKeys(t *testing.T) {

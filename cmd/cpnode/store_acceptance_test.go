@@ -26,7 +26,7 @@ import (
 	"github.com/cpnode/cpnode/server/localcluster"
 )
 
-// runAcceptance omits the load, which store_load_test.go covers. test/stores/acceptance runs the whole command.
+// runAcceptance omits the load, which store_load_test.go covers. test/e2e/stores/acceptance runs the whole command.
 func runAcceptance(t *testing.T, first config.Config, second *config.Config, progress io.Writer) *acceptance.Outcome {
 	t.Helper()
 	test, closeStores, err := storecheck.NewAcceptanceTest(first, second, storecheck.Workload{})

@@ -10,7 +10,7 @@ import (
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/server"
 	"github.com/cpnode/cpnode/server/tableoverride"
-	"github.com/cpnode/cpnode/test/fakeglue"
+	"github.com/cpnode/cpnode/test/framework/fakeglue"
 )
 
 func TestAnErasureWaitsForGlueUntilThatIsForgotten(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/server"
 	"github.com/cpnode/cpnode/store"
-	"github.com/cpnode/cpnode/test/certs"
+	"github.com/cpnode/cpnode/test/framework/certs"
 )
 
 func TestCommandsSayWhatATableWillNotGet(t *testing.T) {

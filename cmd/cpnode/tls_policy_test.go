@@ -21,8 +21,8 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"github.com/cpnode/cpnode/internal/net/loopback"
-	"github.com/cpnode/cpnode/test/certs"
-	"github.com/cpnode/cpnode/test/oidc"
+	"github.com/cpnode/cpnode/test/framework/certs"
+	"github.com/cpnode/cpnode/test/framework/oidc"
 )
 
 func TestAStrictNode(t *testing.T) {

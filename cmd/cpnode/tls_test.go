@@ -18,7 +18,7 @@ import (
 	"github.com/cpnode/cpnode/internal/net/loopback"
 	"github.com/cpnode/cpnode/ops"
 	nodes "github.com/cpnode/cpnode/server/localcluster"
-	"github.com/cpnode/cpnode/test/certs"
+	"github.com/cpnode/cpnode/test/framework/certs"
 )
 
 // tlsNode is a process with both TLS ports, which wants certificates of its clients.

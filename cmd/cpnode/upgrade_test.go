@@ -16,7 +16,7 @@ import (
 
 	"github.com/cpnode/cpnode/ops"
 	nodes "github.com/cpnode/cpnode/server/localcluster"
-	"github.com/cpnode/cpnode/test/nextrelease"
+	"github.com/cpnode/cpnode/test/framework/nextrelease"
 )
 
 // become stops the node with SIGTERM, and starts it with another binary.

@@ -20,7 +20,7 @@ import (
 	"github.com/cpnode/cpnode/api/console"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/server"
-	"github.com/cpnode/cpnode/test/testbed"
+	"github.com/cpnode/cpnode/test/framework/testbed"
 )
 
 // Each of these is the name of a topic with a table, and of the group that lags in it.

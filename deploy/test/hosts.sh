@@ -1,7 +1,7 @@
 # shellcheck shell=bash
 # What the guide assumes: three hosts, a bucket on S3, and an administrator's machine with the release in dist/.
 . deploy/test/machines.sh
-. test/manual/follow.sh
+. test/e2e/manual/follow.sh
 repo=$PWD
 lack=$(lacking)
 [ -z "$lack" ] || fail "this test needs $lack"

@@ -14,7 +14,7 @@ import (
 	"github.com/cpnode/cpnode/jepsen/nemesis"
 	"github.com/cpnode/cpnode/jepsen/network"
 	"github.com/cpnode/cpnode/server/localcluster"
-	"github.com/cpnode/cpnode/test/must"
+	"github.com/cpnode/cpnode/test/framework/must"
 )
 
 const mostBrokers = 8

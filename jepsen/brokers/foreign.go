@@ -15,7 +15,7 @@ import (
 
 	"github.com/cpnode/cpnode/jepsen/history"
 	"github.com/cpnode/cpnode/server/localcluster"
-	"github.com/cpnode/cpnode/test/must"
+	"github.com/cpnode/cpnode/test/framework/must"
 )
 
 // foreign is a client in another language, which says what it does on its standard output. A line is

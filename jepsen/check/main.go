@@ -15,7 +15,7 @@ import (
 	"strings"
 
 	"github.com/cpnode/cpnode/jepsen/checker"
-	"github.com/cpnode/cpnode/test/command"
+	"github.com/cpnode/cpnode/test/framework/command"
 )
 
 func main() { command.Main("check", run) }

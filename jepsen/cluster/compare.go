@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/cpnode/cpnode/server/localcluster"
-	"github.com/cpnode/cpnode/test/must"
+	"github.com/cpnode/cpnode/test/framework/must"
 )
 
 // CompareBrokers stops the nodes for good, and fails unless their states are intact and equal.

@@ -10,7 +10,7 @@ import (
 	"github.com/cpnode/cpnode/jepsen/compaction/verify"
 	"github.com/cpnode/cpnode/jepsen/report"
 	"github.com/cpnode/cpnode/server/localcluster"
-	"github.com/cpnode/cpnode/test/must"
+	"github.com/cpnode/cpnode/test/framework/must"
 )
 
 // passPatience allows for a lease to end, and for the time to reach a cluster clock that was ahead.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/cpnode/cpnode/jepsen/compaction/verify"
 	"github.com/cpnode/cpnode/ops"
-	"github.com/cpnode/cpnode/test/must"
+	"github.com/cpnode/cpnode/test/framework/must"
 )
 
 // Scripts run before the load, on keys that nobody writes again, so that what they aim at does not depend on chance.

@@ -12,7 +12,7 @@ import (
 	"github.com/cpnode/cpnode/jepsen/workload"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
-	"github.com/cpnode/cpnode/test/must"
+	"github.com/cpnode/cpnode/test/framework/must"
 )
 
 // checkArchive demands that the archive, after all faults, replays to the cluster's final digest, and that only

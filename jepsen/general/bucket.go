@@ -13,7 +13,7 @@ import (
 	"github.com/cpnode/cpnode/jepsen/workload"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/objectstore/s3sim"
-	"github.com/cpnode/cpnode/test/must"
+	"github.com/cpnode/cpnode/test/framework/must"
 )
 
 // storeFaultChance is that of a GET or PUT to meet one of storeFaults.

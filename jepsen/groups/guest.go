@@ -8,7 +8,7 @@ import (
 	"github.com/cpnode/cpnode/internal/base/sleep"
 	"github.com/cpnode/cpnode/jepsen/groups/verify"
 	"github.com/cpnode/cpnode/jepsen/runner"
-	"github.com/cpnode/cpnode/test/must"
+	"github.com/cpnode/cpnode/test/framework/must"
 )
 
 // Timing is what the members expect of their brokers.

@@ -12,7 +12,7 @@ import (
 	"github.com/cpnode/cpnode/jepsen/groups/verify"
 	"github.com/cpnode/cpnode/jepsen/report"
 	"github.com/cpnode/cpnode/server/localcluster"
-	"github.com/cpnode/cpnode/test/must"
+	"github.com/cpnode/cpnode/test/framework/must"
 )
 
 // What a round counts.

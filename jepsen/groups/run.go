@@ -17,7 +17,7 @@ import (
 	"github.com/cpnode/cpnode/jepsen/kafka"
 	"github.com/cpnode/cpnode/jepsen/report"
 	"github.com/cpnode/cpnode/jepsen/runner"
-	"github.com/cpnode/cpnode/test/must"
+	"github.com/cpnode/cpnode/test/framework/must"
 )
 
 // Workload is this package's row of the runner's table.

@@ -18,7 +18,7 @@ import (
 	"github.com/cpnode/cpnode/jepsen/runner"
 	"github.com/cpnode/cpnode/jepsen/runtimes"
 	"github.com/cpnode/cpnode/objectstore/s3sim"
-	"github.com/cpnode/cpnode/test/must"
+	"github.com/cpnode/cpnode/test/framework/must"
 )
 
 // Workload is this package's row of the runner's table.

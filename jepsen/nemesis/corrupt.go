@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 
 	"github.com/cpnode/cpnode/server/localcluster"
-	"github.com/cpnode/cpnode/test/must"
+	"github.com/cpnode/cpnode/test/framework/must"
 )
 
 // corrupt stops a node, changes bytes in one of its files, and starts it again.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/cpnode/cpnode/jepsen/history"
 	"github.com/cpnode/cpnode/server/localcluster"
-	"github.com/cpnode/cpnode/test/must"
+	"github.com/cpnode/cpnode/test/framework/must"
 )
 
 // Fault is one thing that was done to the cluster, and how long it took until all

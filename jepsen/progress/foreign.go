@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 
 	"github.com/cpnode/cpnode/server/localcluster"
-	"github.com/cpnode/cpnode/test/must"
+	"github.com/cpnode/cpnode/test/framework/must"
 )
 
 // startForeign starts a client in another process, which runs until the testbed closes. Its arguments are

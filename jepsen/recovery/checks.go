@@ -13,7 +13,7 @@ import (
 	"github.com/cpnode/cpnode/jepsen/report"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/server/localcluster"
-	"github.com/cpnode/cpnode/test/must"
+	"github.com/cpnode/cpnode/test/framework/must"
 )
 
 // Findings. Package seeded looks for these words.

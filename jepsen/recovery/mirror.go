@@ -13,7 +13,7 @@ import (
 	"github.com/cpnode/cpnode/objectstore/s3sim"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/server/localcluster"
-	"github.com/cpnode/cpnode/test/must"
+	"github.com/cpnode/cpnode/test/framework/must"
 )
 
 // Mirror is the row of the runner's table for `cpnode archive mirror`. In the middle of each fault the copy is restored and checked,

@@ -15,7 +15,7 @@ import (
 	"github.com/cpnode/cpnode/jepsen/tables"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/server/localcluster"
-	"github.com/cpnode/cpnode/test/must"
+	"github.com/cpnode/cpnode/test/framework/must"
 )
 
 // Findings of the workload Mirror. Package seeded looks for these words.

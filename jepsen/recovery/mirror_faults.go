@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/objectstore/s3sim"
-	"github.com/cpnode/cpnode/test/must"
+	"github.com/cpnode/cpnode/test/framework/must"
 )
 
 // awaitRandomPut returns just when the copy gets one of the mirror's next few puts.

@@ -16,7 +16,7 @@ import (
 	"github.com/cpnode/cpnode/objectstore/s3sim"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/server/localcluster"
-	"github.com/cpnode/cpnode/test/must"
+	"github.com/cpnode/cpnode/test/framework/must"
 )
 
 func isTableFile(key string) bool { return strings.HasPrefix(key, ops.ArchivePrefix+"tables/") }

@@ -6,7 +6,7 @@ import (
 
 	"github.com/cpnode/cpnode/jepsen/cluster"
 	"github.com/cpnode/cpnode/purger"
-	"github.com/cpnode/cpnode/test/must"
+	"github.com/cpnode/cpnode/test/framework/must"
 )
 
 const orphansDeleted = "cpnode_orphan_scanner_objects_deleted_total"

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/jepsen/runner"
-	"github.com/cpnode/cpnode/test/must"
+	"github.com/cpnode/cpnode/test/framework/must"
 )
 
 // scenario is one run.

@@ -10,8 +10,8 @@ import (
 	"github.com/cpnode/cpnode/jepsen/cluster"
 	"github.com/cpnode/cpnode/jepsen/nemesis"
 	"github.com/cpnode/cpnode/server/localcluster"
-	"github.com/cpnode/cpnode/test/must"
-	"github.com/cpnode/cpnode/test/nextrelease"
+	"github.com/cpnode/cpnode/test/framework/must"
+	"github.com/cpnode/cpnode/test/framework/nextrelease"
 )
 
 // needs reports whether any fault of the run needs something.

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/objectstore"
-	"github.com/cpnode/cpnode/test/must"
+	"github.com/cpnode/cpnode/test/framework/must"
 )
 
 // Options are the flags of a run, but for its selection of workloads and faults.

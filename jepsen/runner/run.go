@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/jepsen/nemesis"
-	"github.com/cpnode/cpnode/test/command"
-	"github.com/cpnode/cpnode/test/must"
+	"github.com/cpnode/cpnode/test/framework/command"
+	"github.com/cpnode/cpnode/test/framework/must"
 )
 
 // Run runs the workloads that args select from a table, whose first is the default. They run one after the other, each on

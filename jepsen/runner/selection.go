@@ -7,7 +7,7 @@ import (
 
 	"github.com/cpnode/cpnode/jepsen/nemesis"
 	"github.com/cpnode/cpnode/objectstore"
-	"github.com/cpnode/cpnode/test/must"
+	"github.com/cpnode/cpnode/test/framework/must"
 )
 
 // plan is a workload with the faults of its rounds. A fault may occur several times.

@@ -12,7 +12,7 @@ import (
 	"strings"
 
 	"github.com/cpnode/cpnode/jepsen/cluster"
-	"github.com/cpnode/cpnode/test/must"
+	"github.com/cpnode/cpnode/test/framework/must"
 )
 
 // Installed are the runtimes of this machine. The zero value has none.
@@ -24,7 +24,7 @@ type Installed struct {
 	source    string // directory of the clients
 }
 
-// Provide installs the libraries as test/clients does, and compiles the clients of jepsen/SCENARIO into the directory
+// Provide installs the libraries as test/e2e/clients does, and compiles the clients of jepsen/SCENARIO into the directory
 // built. It reports a missing runtime to out, and goes on without it.
 func Provide(ctx context.Context, scenario, built string, out io.Writer) (r Installed) {
 	root, err := cluster.ModuleRoot(ctx)
@@ -48,7 +48,7 @@ func Provide(ctx context.Context, scenario, built string, out io.Writer) (r Inst
 	return r
 }
 
-// home installs a client of test/clients, and returns its directory.
+// home installs a client of test/e2e/clients, and returns its directory.
 func home(ctx context.Context, root, client string) string {
 	command := exec.CommandContext(ctx, filepath.Join(root, "test", "clients", "run"), "--home", client)
 	command.Stderr = os.Stderr

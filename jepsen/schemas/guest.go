@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/cpnode/cpnode/test/must"
+	"github.com/cpnode/cpnode/test/framework/must"
 )
 
 // guestTick is long, because the simulator needs about a millisecond for each log entry.

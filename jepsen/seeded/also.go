@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"os"
 
-	"github.com/cpnode/cpnode/test/mutation"
-	"github.com/cpnode/cpnode/test/overlay"
+	"github.com/cpnode/cpnode/test/framework/mutation"
+	"github.com/cpnode/cpnode/test/framework/overlay"
 )
 
 // also makes a second change before a tool runs, for a bug that two checks keep out.

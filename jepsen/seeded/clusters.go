@@ -4,7 +4,7 @@ import (
 	"github.com/cpnode/cpnode/jepsen/checker"
 	compactionverify "github.com/cpnode/cpnode/jepsen/compaction/verify"
 	"github.com/cpnode/cpnode/jepsen/progress/verify"
-	"github.com/cpnode/cpnode/test/mutation"
+	"github.com/cpnode/cpnode/test/framework/mutation"
 )
 
 // simulatedBugs are for the simulator's whole clusters.

@@ -1,6 +1,6 @@
 package main
 
-import "github.com/cpnode/cpnode/test/mutation"
+import "github.com/cpnode/cpnode/test/framework/mutation"
 
 var glueBugs = []mutation.Row{
 	{"glue: a drill publishes", "server/internal/glue/state.go", "ops.OwnsTables(lineage) && ", "",

@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/cpnode/cpnode/test/mutation"
+	"github.com/cpnode/cpnode/test/framework/mutation"
 )
 
 // leakBugs are for the soak test.

@@ -19,7 +19,7 @@ import (
 
 	"github.com/cpnode/cpnode/jepsen/cluster"
 	simexact "github.com/cpnode/cpnode/jepsen/sim/exact"
-	"github.com/cpnode/cpnode/test/mutation"
+	"github.com/cpnode/cpnode/test/framework/mutation"
 )
 
 var exact = flag.Bool("exact", false, "simulate exactly: a seed that finds a bug finds it again")

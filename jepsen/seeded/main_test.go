@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/cpnode/cpnode/test/mutation"
+	"github.com/cpnode/cpnode/test/framework/mutation"
 )
 
 // The lines that are to be wrong must be there, or a run says nothing.

@@ -2,8 +2,8 @@ package main
 
 import (
 	"github.com/cpnode/cpnode/jepsen/migration"
-	"github.com/cpnode/cpnode/test/mutation"
-	"github.com/cpnode/cpnode/test/overlay"
+	"github.com/cpnode/cpnode/test/framework/mutation"
+	"github.com/cpnode/cpnode/test/framework/overlay"
 )
 
 var migrationBugs = []mutation.Row{

@@ -2,7 +2,7 @@ package main
 
 import (
 	"github.com/cpnode/cpnode/jepsen/progress/verify"
-	"github.com/cpnode/cpnode/test/mutation"
+	"github.com/cpnode/cpnode/test/framework/mutation"
 )
 
 const examinationFile = "server/internal/health/examination.go"

@@ -6,7 +6,7 @@ import (
 	"os/exec"
 	"strings"
 
-	"github.com/cpnode/cpnode/test/mutation"
+	"github.com/cpnode/cpnode/test/framework/mutation"
 )
 
 // raceBugs are data races that no checker notices, so only the race detector can find them.

@@ -2,7 +2,7 @@ package main
 
 import (
 	"github.com/cpnode/cpnode/jepsen/schemas"
-	"github.com/cpnode/cpnode/test/mutation"
+	"github.com/cpnode/cpnode/test/framework/mutation"
 )
 
 var schemaBugs = []mutation.Row{

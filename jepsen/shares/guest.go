@@ -7,7 +7,7 @@ import (
 	"github.com/cpnode/cpnode/broker/group"
 	"github.com/cpnode/cpnode/jepsen/runner"
 	"github.com/cpnode/cpnode/jepsen/shares/verify"
-	"github.com/cpnode/cpnode/test/must"
+	"github.com/cpnode/cpnode/test/framework/must"
 )
 
 // Limits are what the members expect of their brokers.

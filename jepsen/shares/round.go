@@ -13,7 +13,7 @@ import (
 	"github.com/cpnode/cpnode/jepsen/shares/verify"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/server/localcluster"
-	"github.com/cpnode/cpnode/test/must"
+	"github.com/cpnode/cpnode/test/framework/must"
 )
 
 // What a round counts.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/cpnode/cpnode/jepsen/shares/verify"
 	"github.com/cpnode/cpnode/ops"
-	"github.com/cpnode/cpnode/test/must"
+	"github.com/cpnode/cpnode/test/framework/must"
 )
 
 // scriptPatience is far above the second in which a holder notices a change.

@@ -18,8 +18,8 @@ import (
 	"github.com/cpnode/cpnode/jepsen/sim/simbucket"
 	"github.com/cpnode/cpnode/jepsen/sim/simnet"
 	"github.com/cpnode/cpnode/store"
-	"github.com/cpnode/cpnode/test/fakeglue"
-	"github.com/cpnode/cpnode/test/must"
+	"github.com/cpnode/cpnode/test/framework/fakeglue"
+	"github.com/cpnode/cpnode/test/framework/must"
 )
 
 // cluster is the machines of one run.

@@ -8,7 +8,7 @@ import (
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/jepsen/sim/simbucket"
 	"github.com/cpnode/cpnode/objectstore"
-	"github.com/cpnode/cpnode/test/must"
+	"github.com/cpnode/cpnode/test/framework/must"
 )
 
 // This file has the faults under which downloads fail although all objects are intact.

@@ -13,7 +13,7 @@ import (
 	"syscall"
 
 	"github.com/cpnode/cpnode/store"
-	"github.com/cpnode/cpnode/test/crashdisk"
+	"github.com/cpnode/cpnode/test/framework/crashdisk"
 )
 
 // diskFault is something that is wrong with a disk for a while.

@@ -15,7 +15,7 @@ import (
 	"github.com/cpnode/cpnode/jepsen/sim/simbucket"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/store"
-	"github.com/cpnode/cpnode/test/must"
+	"github.com/cpnode/cpnode/test/framework/must"
 )
 
 // A replay costs as much CPU as a second of the cluster, so a bucket gets few drills. A mirror's copy gets more, since it is their subject.

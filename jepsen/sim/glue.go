@@ -22,8 +22,8 @@ import (
 	"github.com/cpnode/cpnode/raftnode"
 	"github.com/cpnode/cpnode/server"
 	"github.com/cpnode/cpnode/server/tableoverride"
-	"github.com/cpnode/cpnode/test/fakeglue"
-	"github.com/cpnode/cpnode/test/must"
+	"github.com/cpnode/cpnode/test/framework/fakeglue"
+	"github.com/cpnode/cpnode/test/framework/must"
 )
 
 // glueFaults are what AWS Glue does to the leader. A delayed request takes effect even after its sender has died.

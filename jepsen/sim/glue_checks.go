@@ -11,9 +11,9 @@ import (
 	"github.com/cpnode/cpnode/internal/base/sleep"
 	"github.com/cpnode/cpnode/jepsen/sim/mix"
 	"github.com/cpnode/cpnode/ops"
-	"github.com/cpnode/cpnode/test/fakeglue"
-	"github.com/cpnode/cpnode/test/must"
-	"github.com/cpnode/cpnode/test/tablerows"
+	"github.com/cpnode/cpnode/test/framework/fakeglue"
+	"github.com/cpnode/cpnode/test/framework/must"
+	"github.com/cpnode/cpnode/test/framework/tablerows"
 )
 
 // writerParameter names the cluster that wrote a Glue table.

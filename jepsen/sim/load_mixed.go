@@ -13,7 +13,7 @@ import (
 	"github.com/cpnode/cpnode/jepsen/sim/mix"
 	"github.com/cpnode/cpnode/jepsen/sim/simnet"
 	"github.com/cpnode/cpnode/store"
-	"github.com/cpnode/cpnode/test/must"
+	"github.com/cpnode/cpnode/test/framework/must"
 )
 
 // erraticIP is the machine of the clients whose requests and responses go astray all the time.

@@ -9,7 +9,7 @@ import (
 	"github.com/cpnode/cpnode/internal/base/sleep"
 	"github.com/cpnode/cpnode/internal/health/outlier"
 	"github.com/cpnode/cpnode/jepsen/sim/simbucket"
-	"github.com/cpnode/cpnode/test/must"
+	"github.com/cpnode/cpnode/test/framework/must"
 )
 
 // replicaForwards is the Arg of a BucketReplica whose two buckets forward GET and HEAD of missing objects to each other.

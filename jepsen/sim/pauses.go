@@ -9,7 +9,7 @@ import (
 
 	"github.com/cpnode/cpnode/jepsen/history"
 	"github.com/cpnode/cpnode/jepsen/progress/verify"
-	"github.com/cpnode/cpnode/test/must"
+	"github.com/cpnode/cpnode/test/framework/must"
 )
 
 // steadyRoutes each have a topic with one producer and one consumer, as in the fault runner's workload progress.

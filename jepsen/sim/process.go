@@ -15,7 +15,7 @@ import (
 	"github.com/cpnode/cpnode/jepsen/sim/simnet"
 	"github.com/cpnode/cpnode/raftnode"
 	"github.com/cpnode/cpnode/store"
-	"github.com/cpnode/cpnode/test/crashdisk"
+	"github.com/cpnode/cpnode/test/framework/crashdisk"
 )
 
 // program is a node, with or without its broker, or a broker without disks.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/cpnode/cpnode/archive"
 	"github.com/cpnode/cpnode/jepsen/sim/simbucket"
-	"github.com/cpnode/cpnode/test/must"
+	"github.com/cpnode/cpnode/test/framework/must"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 	"github.com/cpnode/cpnode/jepsen/sim/mix"
 	"github.com/cpnode/cpnode/jepsen/sim/simbucket"
 	"github.com/cpnode/cpnode/jepsen/sim/simnet"
-	"github.com/cpnode/cpnode/test/must"
+	"github.com/cpnode/cpnode/test/framework/must"
 )
 
 // documentedExitWithin is what docs/scaling.md tells operators to allow before SIGKILL, beyond the drain.

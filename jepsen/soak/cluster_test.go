@@ -19,9 +19,9 @@ import (
 	"github.com/cpnode/cpnode/server"
 	"github.com/cpnode/cpnode/server/tableoverride"
 	"github.com/cpnode/cpnode/tables"
-	"github.com/cpnode/cpnode/test/must"
-	"github.com/cpnode/cpnode/test/simtime"
-	"github.com/cpnode/cpnode/test/testbed"
+	"github.com/cpnode/cpnode/test/framework/must"
+	"github.com/cpnode/cpnode/test/framework/simtime"
+	"github.com/cpnode/cpnode/test/framework/testbed"
 )
 
 const (

@@ -17,8 +17,8 @@ import (
 
 	"github.com/cpnode/cpnode/archive"
 	"github.com/cpnode/cpnode/store"
-	"github.com/cpnode/cpnode/test/must"
-	"github.com/cpnode/cpnode/test/testbed"
+	"github.com/cpnode/cpnode/test/framework/must"
+	"github.com/cpnode/cpnode/test/framework/testbed"
 )
 
 const (

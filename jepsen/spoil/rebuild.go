@@ -12,7 +12,7 @@ import (
 	"github.com/cpnode/cpnode/internal/kafka/recordbatch"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
-	"github.com/cpnode/cpnode/test/must"
+	"github.com/cpnode/cpnode/test/framework/must"
 )
 
 // RebuiltDiffers is the finding for a merged object that the mirror has not rebuilt exactly. Package seeded looks for these words.

@@ -18,8 +18,8 @@ import (
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/tables"
-	"github.com/cpnode/cpnode/test/must"
-	"github.com/cpnode/cpnode/test/tablerows"
+	"github.com/cpnode/cpnode/test/framework/must"
+	"github.com/cpnode/cpnode/test/framework/tablerows"
 )
 
 // The findings. Package seeded looks for these words.

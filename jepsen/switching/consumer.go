@@ -10,7 +10,7 @@ import (
 	"github.com/cpnode/cpnode/internal/base/sleep"
 	"github.com/cpnode/cpnode/ops"
 	switchover "github.com/cpnode/cpnode/switch"
-	"github.com/cpnode/cpnode/test/must"
+	"github.com/cpnode/cpnode/test/framework/must"
 )
 
 // readFromEarliest is readBetween for a log whose oldest records expire, and returns its first offset. Like a Kafka

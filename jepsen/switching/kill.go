@@ -7,7 +7,7 @@ import (
 	"os"
 	"time"
 
-	"github.com/cpnode/cpnode/test/must"
+	"github.com/cpnode/cpnode/test/framework/must"
 )
 
 // attempts bounds the tries to kill a leader at a given point: if it is fenced just before, another broker takes the

@@ -9,7 +9,7 @@ import (
 
 	"github.com/cpnode/cpnode/internal/net/loopback"
 	"github.com/cpnode/cpnode/raftnode"
-	"github.com/cpnode/cpnode/test/must"
+	"github.com/cpnode/cpnode/test/framework/must"
 )
 
 // layout is the static configuration of a cluster. It is stored in the cluster's directory, beside the brokers'

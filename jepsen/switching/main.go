@@ -17,8 +17,8 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/store"
-	"github.com/cpnode/cpnode/test/command"
-	"github.com/cpnode/cpnode/test/must"
+	"github.com/cpnode/cpnode/test/framework/command"
+	"github.com/cpnode/cpnode/test/framework/must"
 )
 
 // main starts and observes three brokers, unless its first argument makes it one of them.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/cpnode/cpnode/internal/base/sleep"
 	"github.com/cpnode/cpnode/ops"
-	"github.com/cpnode/cpnode/test/must"
+	"github.com/cpnode/cpnode/test/framework/must"
 )
 
 // value is the content of the record at an offset: a single producer numbers its records, and each is stored once.

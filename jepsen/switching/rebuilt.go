@@ -3,7 +3,7 @@ package main
 import (
 	"context"
 
-	"github.com/cpnode/cpnode/test/must"
+	"github.com/cpnode/cpnode/test/framework/must"
 )
 
 // rebuilt follows oneWiped: it kills leaders until the broker whose log ends before the seal is the leader. That

@@ -10,7 +10,7 @@ import (
 
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/switch/segmentlog"
-	"github.com/cpnode/cpnode/test/must"
+	"github.com/cpnode/cpnode/test/framework/must"
 )
 
 // tamper overwrites the payload of every batch below the seal on a broker's disk, with valid checksums, so that any

@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"github.com/cpnode/cpnode/ops"
-	"github.com/cpnode/cpnode/test/must"
+	"github.com/cpnode/cpnode/test/framework/must"
 )
 
 // oneWiped runs a switch in which one follower loses its disk before the seal is committed, and the leader is killed

@@ -14,8 +14,8 @@ import (
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/server/localcluster"
 	"github.com/cpnode/cpnode/tables"
-	"github.com/cpnode/cpnode/test/must"
-	"github.com/cpnode/cpnode/test/tablerows"
+	"github.com/cpnode/cpnode/test/framework/must"
+	"github.com/cpnode/cpnode/test/framework/tablerows"
 )
 
 // A marker is the text of records that are then erased.

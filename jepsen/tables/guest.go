@@ -8,7 +8,7 @@ import (
 	"github.com/cpnode/cpnode/internal/kafka/topicconfig"
 	"github.com/cpnode/cpnode/jepsen/report"
 	"github.com/cpnode/cpnode/objectstore"
-	"github.com/cpnode/cpnode/test/must"
+	"github.com/cpnode/cpnode/test/framework/must"
 )
 
 // This file gives another workload the table, its producers and its check.

@@ -10,8 +10,8 @@ import (
 	"sync/atomic"
 
 	"github.com/cpnode/cpnode/ops"
-	"github.com/cpnode/cpnode/test/must"
-	"github.com/cpnode/cpnode/test/tablerows"
+	"github.com/cpnode/cpnode/test/framework/must"
+	"github.com/cpnode/cpnode/test/framework/tablerows"
 )
 
 // values makes JSON records with a text and a number. The number's field is n1, n2 and so on. It is whole in the newest of those and

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/cpnode/cpnode/jepsen/report"
-	"github.com/cpnode/cpnode/test/tablerows"
+	"github.com/cpnode/cpnode/test/framework/tablerows"
 )
 
 // Findings. Package seeded looks for these words.

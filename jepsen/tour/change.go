@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/cpnode/cpnode/server/localcluster"
-	"github.com/cpnode/cpnode/test/must"
+	"github.com/cpnode/cpnode/test/framework/must"
 )
 
 func (t *tour) three(ctx context.Context) {

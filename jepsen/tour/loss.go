@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/cpnode/cpnode/server/localcluster"
-	"github.com/cpnode/cpnode/test/must"
+	"github.com/cpnode/cpnode/test/framework/must"
 )
 
 // wipeOne has a node lose its data while another one is down: the wiped one has no

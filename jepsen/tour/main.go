@@ -17,8 +17,8 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"github.com/cpnode/cpnode/test/command"
-	"github.com/cpnode/cpnode/test/must"
+	"github.com/cpnode/cpnode/test/framework/command"
+	"github.com/cpnode/cpnode/test/framework/must"
 )
 
 func main() { command.Main("tour", start) }

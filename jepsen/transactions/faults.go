@@ -13,7 +13,7 @@ import (
 	"github.com/cpnode/cpnode/jepsen/transactions/verify"
 	"github.com/cpnode/cpnode/objectstore/s3sim"
 	"github.com/cpnode/cpnode/ops"
-	"github.com/cpnode/cpnode/test/must"
+	"github.com/cpnode/cpnode/test/framework/must"
 )
 
 // amidTransactions injects a fault while two more transactions are open in the sink. One is abandoned and must time out.

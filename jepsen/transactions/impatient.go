@@ -12,7 +12,7 @@ import (
 
 	"github.com/cpnode/cpnode/jepsen/kafka"
 	"github.com/cpnode/cpnode/jepsen/transactions/verify"
-	"github.com/cpnode/cpnode/test/must"
+	"github.com/cpnode/cpnode/test/framework/must"
 )
 
 const impatientID = "impatient"

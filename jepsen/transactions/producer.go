@@ -10,7 +10,7 @@ import (
 
 	"github.com/cpnode/cpnode/jepsen/kafka"
 	"github.com/cpnode/cpnode/jepsen/transactions/verify"
-	"github.com/cpnode/cpnode/test/must"
+	"github.com/cpnode/cpnode/test/framework/must"
 )
 
 // producer is a transactional producer that a script drives request by request. It pretends to copy partition 0 of the

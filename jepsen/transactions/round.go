@@ -11,7 +11,7 @@ import (
 
 	"github.com/cpnode/cpnode/jepsen/transactions/verify"
 	"github.com/cpnode/cpnode/store"
-	"github.com/cpnode/cpnode/test/must"
+	"github.com/cpnode/cpnode/test/framework/must"
 )
 
 const (

@@ -19,8 +19,8 @@ import (
 	"io"
 	"time"
 
-	"github.com/cpnode/cpnode/test/command"
-	"github.com/cpnode/cpnode/test/must"
+	"github.com/cpnode/cpnode/test/framework/command"
+	"github.com/cpnode/cpnode/test/framework/must"
 )
 
 func main() { command.Main("workers", start) }

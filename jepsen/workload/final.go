@@ -6,7 +6,7 @@ import (
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/jepsen/history"
 	"github.com/cpnode/cpnode/ops"
-	"github.com/cpnode/cpnode/test/must"
+	"github.com/cpnode/cpnode/test/framework/must"
 )
 
 // finalPage is how many batches a read of the end asks for at a time.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/cpnode/cpnode/test/certs"
+	"github.com/cpnode/cpnode/test/framework/certs"
 )
 
 func reaches(t *testing.T, from, to *Network) error {

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/cpnode/cpnode/store"
-	"github.com/cpnode/cpnode/test/crashdisk"
+	"github.com/cpnode/cpnode/test/framework/crashdisk"
 )
 
 // panics is a test without a test: in a child process, and where a value is made

@@ -16,7 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/cpnode/cpnode/store"
-	"github.com/cpnode/cpnode/test/crashdisk"
+	"github.com/cpnode/cpnode/test/framework/crashdisk"
 )
 
 // TestKillAtEveryWrite stops a process before each change that it makes to its

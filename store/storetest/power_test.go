@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/cpnode/cpnode/store"
-	"github.com/cpnode/cpnode/test/crashdisk"
+	"github.com/cpnode/cpnode/test/framework/crashdisk"
 )
 
 // cuts puts together what power cuts at random moments leave, and returns what

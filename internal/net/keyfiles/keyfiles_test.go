@@ -11,7 +11,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/testutil"
 	"github.com/stretchr/testify/require"
 
-	"github.com/cpnode/cpnode/test/certs"
+	"github.com/cpnode/cpnode/test/framework/certs"
 )
 
 func TestOnlyWholeFilesReplaceKeys(t *testing.T) {

@@ -17,7 +17,7 @@ import (
 
 	"github.com/cpnode/cpnode/internal/net/connlimit"
 	"github.com/cpnode/cpnode/internal/net/keyfiles"
-	"github.com/cpnode/cpnode/test/certs"
+	"github.com/cpnode/cpnode/test/framework/certs"
 )
 
 type testPort struct {

@@ -13,7 +13,7 @@ import (
 	"os/exec"
 	"path/filepath"
 
-	"github.com/cpnode/cpnode/test/overlay"
+	"github.com/cpnode/cpnode/test/framework/overlay"
 )
 
 // ErrToolchain: the toolchain that would build the simulator is not the one of the

@@ -1,6 +1,6 @@
 package exact
 
-import "github.com/cpnode/cpnode/test/overlay"
+import "github.com/cpnode/cpnode/test/framework/overlay"
 
 // Release is the release of Go that the table was made for and tried with.
 const Release = "go1.27.5"

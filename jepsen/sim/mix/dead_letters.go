@@ -12,7 +12,7 @@ import (
 
 	"github.com/cpnode/cpnode/internal/base/sleep"
 	"github.com/cpnode/cpnode/ops"
-	"github.com/cpnode/cpnode/test/must"
+	"github.com/cpnode/cpnode/test/framework/must"
 )
 
 // deadLetterLimit is the delivery limit of a group with dead letters. It is low, so that records reach it while the faults come.

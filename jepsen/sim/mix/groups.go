@@ -14,7 +14,7 @@ import (
 	"github.com/cpnode/cpnode/jepsen/groups"
 	"github.com/cpnode/cpnode/jepsen/shares"
 	"github.com/cpnode/cpnode/ops"
-	"github.com/cpnode/cpnode/test/must"
+	"github.com/cpnode/cpnode/test/framework/must"
 )
 
 // memberLife is how long a member stays on average, while the faults come.

@@ -8,7 +8,7 @@ import (
 	"github.com/cpnode/cpnode/jepsen/runner"
 	"github.com/cpnode/cpnode/jepsen/shares"
 	"github.com/cpnode/cpnode/jepsen/transactions"
-	"github.com/cpnode/cpnode/test/must"
+	"github.com/cpnode/cpnode/test/framework/must"
 )
 
 // startGuests starts the workloads of the fault runner that have topics of their own.

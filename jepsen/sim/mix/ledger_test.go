@@ -15,7 +15,7 @@ import (
 	"github.com/cpnode/cpnode/jepsen/compaction/verify"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
-	"github.com/cpnode/cpnode/test/tablerows"
+	"github.com/cpnode/cpnode/test/framework/tablerows"
 )
 
 // scene is a ledger with three acknowledged records at the offsets 0 to 2, of which the first two have the same key.

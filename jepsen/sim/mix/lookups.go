@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/cpnode/cpnode/jepsen/compaction/verify"
-	"github.com/cpnode/cpnode/test/must"
+	"github.com/cpnode/cpnode/test/framework/must"
 )
 
 // The special timestamps of ListOffsets.

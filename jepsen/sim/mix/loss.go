@@ -9,7 +9,7 @@ import (
 	"github.com/cpnode/cpnode/jepsen/compaction/verify"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
-	"github.com/cpnode/cpnode/test/must"
+	"github.com/cpnode/cpnode/test/framework/must"
 )
 
 // BeforeLoss is Resume for a cluster that will lose objects. The witness may lose records too, and can then no longer tell the outcome

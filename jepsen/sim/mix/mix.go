@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"github.com/cpnode/cpnode/jepsen/schemas"
-	"github.com/cpnode/cpnode/test/must"
+	"github.com/cpnode/cpnode/test/framework/must"
 )
 
 // Mix is the clients of one seed. Call Start and then Finish. After that, BeforeDisaster, Stop and AfterRestore may take the clients

@@ -10,7 +10,7 @@ import (
 
 	"github.com/cpnode/cpnode/internal/base/sleep"
 	"github.com/cpnode/cpnode/jepsen/groups"
-	"github.com/cpnode/cpnode/test/must"
+	"github.com/cpnode/cpnode/test/framework/must"
 )
 
 // replacement is how a member loses a partition to its successor.

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/cpnode/cpnode/test/must"
+	"github.com/cpnode/cpnode/test/framework/must"
 )
 
 // handOverWithin is how long the group of a broker that has exited may still be unavailable. The broker's session lasts longer.

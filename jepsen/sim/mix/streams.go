@@ -14,7 +14,7 @@ import (
 	"github.com/cpnode/cpnode/internal/base/sleep"
 	"github.com/cpnode/cpnode/jepsen/groups"
 	"github.com/cpnode/cpnode/ops"
-	"github.com/cpnode/cpnode/test/must"
+	"github.com/cpnode/cpnode/test/framework/must"
 )
 
 // No Go library has Kafka Streams, so the members of a streams group send its requests themselves, and process nothing.

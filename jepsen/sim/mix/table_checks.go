@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/cpnode/cpnode/internal/kafka/topicconfig"
-	"github.com/cpnode/cpnode/test/tablerows"
+	"github.com/cpnode/cpnode/test/framework/tablerows"
 )
 
 // comparison is that of one version of a table with the ledger. Its methods need the ledger's lock.

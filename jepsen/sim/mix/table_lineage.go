@@ -1,6 +1,6 @@
 package mix
 
-import "github.com/cpnode/cpnode/test/tablerows"
+import "github.com/cpnode/cpnode/test/framework/tablerows"
 
 // lineages has the row ids that any version of a v3 table has shown, also before a restore. It needs the ledger's lock.
 type lineages struct {

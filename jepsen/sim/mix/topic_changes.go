@@ -11,7 +11,7 @@ import (
 
 	"github.com/cpnode/cpnode/jepsen/compaction/verify"
 	"github.com/cpnode/cpnode/ops"
-	"github.com/cpnode/cpnode/test/must"
+	"github.com/cpnode/cpnode/test/framework/must"
 )
 
 // UndeleteWindow is how long the clients expect a deleted topic or table to stay in the trash.

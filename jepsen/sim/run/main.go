@@ -26,8 +26,8 @@ import (
 	"github.com/cpnode/cpnode/jepsen/sim/exact"
 	"github.com/cpnode/cpnode/jepsen/sim/mix"
 	"github.com/cpnode/cpnode/store"
-	"github.com/cpnode/cpnode/test/command"
-	"github.com/cpnode/cpnode/test/must"
+	"github.com/cpnode/cpnode/test/framework/command"
+	"github.com/cpnode/cpnode/test/framework/must"
 )
 
 func main() {

@@ -18,7 +18,7 @@ import (
 
 	"github.com/cpnode/cpnode/jepsen/sim"
 	"github.com/cpnode/cpnode/jepsen/sim/exact"
-	"github.com/cpnode/cpnode/test/must"
+	"github.com/cpnode/cpnode/test/framework/must"
 )
 
 const module = "github.com/cpnode/cpnode/"

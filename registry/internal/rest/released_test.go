@@ -3,7 +3,7 @@ package rest
 import (
 	"testing"
 
-	"github.com/cpnode/cpnode/test/releases"
+	"github.com/cpnode/cpnode/test/framework/releases"
 )
 
 func TestReleasedRoutes(t *testing.T) {

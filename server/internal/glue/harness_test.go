@@ -15,7 +15,7 @@ import (
 
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
-	"github.com/cpnode/cpnode/test/fakeglue"
+	"github.com/cpnode/cpnode/test/framework/fakeglue"
 	"github.com/cpnode/cpnode/worker"
 )
 

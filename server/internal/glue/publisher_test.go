@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/cpnode/cpnode/store"
-	"github.com/cpnode/cpnode/test/fakeglue"
+	"github.com/cpnode/cpnode/test/framework/fakeglue"
 )
 
 var writes = []string{createOperation, updateOperation, deleteOperation}

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/cpnode/cpnode/store"
-	"github.com/cpnode/cpnode/test/fakeglue"
+	"github.com/cpnode/cpnode/test/framework/fakeglue"
 )
 
 func optOut(t *store.Table) { t.Config = map[string]string{"table.glue.enable": "false"} }

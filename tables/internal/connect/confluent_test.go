@@ -14,7 +14,7 @@ import (
 )
 
 // recordedReader returns the reader of release 0.5.0 for a schema in testdata, and a record without its frame. Both are from a run of
-// test/clients/tables with Debezium 3.7.1 and Confluent's converters 8.3.1.
+// test/e2e/clients/tables with Debezium 3.7.1 and Confluent's converters 8.3.1.
 func recordedReader(t *testing.T, typ format.Type, file string) (datum.Reader, []byte) {
 	t.Helper()
 	text, err := os.ReadFile("testdata/" + file)

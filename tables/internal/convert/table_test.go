@@ -19,7 +19,7 @@ import (
 	"github.com/cpnode/cpnode/tables/internal/columns"
 	"github.com/cpnode/cpnode/tables/internal/datafile"
 	"github.com/cpnode/cpnode/tables/internal/iceberg"
-	"github.com/cpnode/cpnode/test/tablerows"
+	"github.com/cpnode/cpnode/test/framework/tablerows"
 )
 
 // table is a table in memory, whose registry has the single subject orders-value.

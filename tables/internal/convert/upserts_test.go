@@ -17,7 +17,7 @@ import (
 	"github.com/cpnode/cpnode/tables/internal/erase"
 	"github.com/cpnode/cpnode/tables/internal/iceberg"
 	"github.com/cpnode/cpnode/tables/internal/maintain"
-	"github.com/cpnode/cpnode/test/tablerows"
+	"github.com/cpnode/cpnode/test/framework/tablerows"
 )
 
 // upsertTable commits as a follower does.

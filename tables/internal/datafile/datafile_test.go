@@ -18,7 +18,7 @@ import (
 	"github.com/cpnode/cpnode/tables/internal/columns"
 	"github.com/cpnode/cpnode/tables/internal/datafile"
 	"github.com/cpnode/cpnode/tables/internal/seal"
-	"github.com/cpnode/cpnode/test/tablerows"
+	"github.com/cpnode/cpnode/test/framework/tablerows"
 )
 
 func structOf(fields ...datum.Field) *datum.Type {

@@ -9,7 +9,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/cpnode/cpnode/tables/internal/datafile"
-	"github.com/cpnode/cpnode/test/tablerows"
+	"github.com/cpnode/cpnode/test/framework/tablerows"
 )
 
 const dataURL = "s3://lake/orders/data/a.parquet"

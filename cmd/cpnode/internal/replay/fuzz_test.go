@@ -11,7 +11,7 @@ import (
 
 // FuzzReplayLine: any line gets a response or an error, and the state stays usable.
 func FuzzReplayLine(f *testing.F) {
-	golden, err := os.Open("../../../../testdata/golden/maintenance-22.jsonl")
+	golden, err := os.Open("../../../../test/testdata/golden/maintenance-22.jsonl")
 	require.NoError(f, err)
 	defer golden.Close()
 	lines := bufio.NewScanner(golden)

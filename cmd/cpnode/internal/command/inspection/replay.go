@@ -21,7 +21,7 @@ may need --feature-level, because some responses depend on the feature level.
 A log written by cpnode dump --log is applied entry by entry instead; the output is
 the index and digest of the state, which must be the same in every version. The last
 entries of a log may never have been committed: use --to to exclude them.`,
-		Example: `  cpnode replay --verify --feature-level 2 testdata/golden/*.jsonl
+		Example: `  cpnode replay --verify --feature-level 2 test/testdata/golden/*.jsonl
   cpnode replay --data-dir cpnode-data captured.jsonl
   cpnode replay log.jsonl --to 5120 --digest 6f1c0a4a2a8c5d0be3f1f2f5b5b0a7de
   cpnode replay log.jsonl --from backup.cpnode`,

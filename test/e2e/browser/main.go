@@ -1,0 +1,61 @@
+// Command browser tests the web UI with three cpnode processes, running Kafka clients and headless Chromium. story.js
+// inspects the UI and requests changes to the cluster, which this program carries out. `make page` runs it.
+package main
+
+import (
+	"bufio"
+	"context"
+	"encoding/json"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+
+	"github.com/cpnode/cpnode/jepsen/cluster"
+	"github.com/cpnode/cpnode/test/framework/command"
+	"github.com/cpnode/cpnode/test/framework/must"
+)
+
+func main() { command.Main("browser", run) }
+
+func run(ctx context.Context, args []string, _ io.Writer) (err error) {
+	defer must.Catch(&err)
+	flags := flag.NewFlagSet("browser", flag.ExitOnError)
+	binary := flags.String("binary", "bin/cpnode", "the cpnode to run")
+	pictures := flags.String("pictures", "bin/page", "where the pictures go")
+	must.Do(flags.Parse(args))
+	dir := must.Get(os.MkdirTemp("", "cpnode-page-"))
+	if err := must.Try(func() { tell(ctx, newStage(*binary, dir), *pictures) }); err != nil {
+		return fmt.Errorf("%w; the logs of the nodes are in %s", err, dir)
+	}
+	return os.RemoveAll(dir)
+}
+
+// tell runs story.js, which writes its commands to standard output, and then stops the cluster.
+func tell(ctx context.Context, s *stage, pictures string) {
+	defer s.close()
+	ctx, stop := context.WithCancel(ctx)
+	defer stop() // the clients run until it ends
+	root := must.Get(cluster.ModuleRoot(ctx))
+	chromium, err := exec.LookPath("chromium")
+	must.Hold(err == nil, "install Chromium: %w", err)
+	story := exec.CommandContext(ctx, "node", filepath.Join(root, "test", "browser", "story.js"), chromium, pictures)
+	story.Stderr = os.Stderr
+	cues, answers := must.Get(story.StdoutPipe()), must.Get(story.StdinPipe())
+	must.Do(story.Start())
+	must.Do(errors.Join(must.Try(func() { follow(ctx, s, cues, answers) }), answers.Close(), story.Wait()))
+}
+
+// follow responds to each command with a line of JSON.
+func follow(ctx context.Context, s *stage, cues io.Reader, answers io.Writer) {
+	lines := bufio.NewScanner(cues)
+	for lines.Scan() {
+		cue, argument, _ := strings.Cut(lines.Text(), " ")
+		must.In(cue, func() { must.Do(json.NewEncoder(answers).Encode(s.act(ctx, cue, argument))) })
+	}
+	must.Do(lines.Err())
+}

@@ -66,7 +66,7 @@ race: ## Run the short tests of PACKAGES with the race detector.
 
 # The tests on simulated time use one core each, so the longest come first.
 RACY_CORE := ./broker ./broker/internal/write ./broker/internal/read ./broker/group ./broker/internal/clientconn ./broker/internal/link \
-	./fsm ./pruner ./purger ./raftnode/peer ./sessions ./switch ./worker
+	./fsm ./pruner ./purger ./raftnode/peer ./api/sessions ./switch ./worker
 RACY_REST := ./server ./broker/merge/... ./api ./archive ./broker/brokertest
 
 race-core: ## Run the race detector on Raft, and on the broker's writes, reads and groups.

@@ -63,7 +63,7 @@ log.cleaner.dedupe.buffer.size=10485760
 `
 
 func startSource(ctx context.Context, t *runner.Testbed) *source {
-	fetch := exec.CommandContext(ctx, filepath.Join(must.Get(cluster.ModuleRoot(ctx)), "test", "kafka", "jars"))
+	fetch := exec.CommandContext(ctx, filepath.Join(must.Get(cluster.ModuleRoot(ctx)), "test", "e2e", "kafka", "jars"))
 	fetch.Stderr = os.Stderr
 	s := &source{dir: t.Path("source"), jars: strings.TrimSpace(string(must.Get(fetch.Output()))), password: rand.Text(), proxy: newProxy()}
 	t.Defer(s.close)

@@ -50,7 +50,7 @@ func Provide(ctx context.Context, scenario, built string, out io.Writer) (r Inst
 
 // home installs a client of test/e2e/clients, and returns its directory.
 func home(ctx context.Context, root, client string) string {
-	command := exec.CommandContext(ctx, filepath.Join(root, "test", "clients", "run"), "--home", client)
+	command := exec.CommandContext(ctx, filepath.Join(root, "test", "e2e", "clients", "run"), "--home", client)
 	command.Stderr = os.Stderr
 	return strings.TrimSpace(string(must.Get(command.Output())))
 }

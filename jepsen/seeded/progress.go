@@ -15,7 +15,7 @@ var progressBugs = []mutation.Row{
 	{"progress: a leader without the bucket stays leader", "server/internal/health/watcher.go",
 		`if !isUnhealthyLeader || to == "" ||`, `if !isUnhealthyLeader || to != w.Name ||`,
 		progress("failing-bucket-leader", verify.RecoveryPoint)},
-	{"progress: the session of a dead broker never expires", "sessions/sessions.go",
+	{"progress: the session of a dead broker never expires", "api/sessions/sessions.go",
 		"if silence <= s.config.Timeout {", "if silence <= time.Hour {", progress("killed-follower", verify.Paused)},
 }
 

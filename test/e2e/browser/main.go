@@ -43,7 +43,7 @@ func tell(ctx context.Context, s *stage, pictures string) {
 	root := must.Get(cluster.ModuleRoot(ctx))
 	chromium, err := exec.LookPath("chromium")
 	must.Hold(err == nil, "install Chromium: %w", err)
-	story := exec.CommandContext(ctx, "node", filepath.Join(root, "test", "browser", "story.js"), chromium, pictures)
+	story := exec.CommandContext(ctx, "node", filepath.Join(root, "test", "e2e", "browser", "story.js"), chromium, pictures)
 	story.Stderr = os.Stderr
 	cues, answers := must.Get(story.StdoutPipe()), must.Get(story.StdinPipe())
 	must.Do(story.Start())

@@ -27,7 +27,7 @@ func Build(ctx context.Context, target string) error {
 	}
 	defer os.RemoveAll(dir)
 	added, err := overlay.Replace(dir, map[string]string{
-		filepath.Join(root, "ops", "fence_object.go"): filepath.Join(root, "test", "nextrelease", "testdata", "fence_object.go"),
+		filepath.Join(root, "ops", "fence_object.go"): filepath.Join(root, "test", "framework", "nextrelease", "testdata", "fence_object.go"),
 	})
 	if err != nil {
 		return err

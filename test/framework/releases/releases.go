@@ -28,7 +28,7 @@ func Adding(t *testing.T) string {
 }
 
 // Dir returns the path of test/testdata/releases.
-func Dir(t *testing.T) string { return filepath.Join(Root(t), "testdata", "releases") }
+func Dir(t *testing.T) string { return filepath.Join(Root(t), "test", "testdata", "releases") }
 
 // Root returns the directory of the module whose tests are running.
 func Root(t *testing.T) string {

@@ -8,9 +8,9 @@ import (
 	"os"
 	"slices"
 
-	"github.com/cpnode/cpnode/archive/filecheck"
 	"github.com/cpnode/cpnode/archive/internal/layout"
 	"github.com/cpnode/cpnode/archive/internal/replay"
+	"github.com/cpnode/cpnode/archive/walk"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/store"
 )
@@ -92,7 +92,7 @@ func (f *lossFinder) lookUp(ctx context.Context, after uint64, loss *Loss) error
 		}
 		// count is an upper bound on the files to check. Above MaxStats, listing the store replaces the individual look-ups.
 		count := min(uint64(tx.Meta().Totals.FilesUploaded), tx.Meta().LastFileID-after)
-		err := filecheck.Missing(ctx, files, f.objects, count > filecheck.MaxStats, func(file store.File) {
+		err := walk.MissingFiles(ctx, files, f.objects, count > walk.MaxLookUps, func(file store.File) {
 			loss.Objects++
 			loss.Bytes += file.Size
 			f.oldest = append(f.oldest, file)

@@ -8,7 +8,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/cpnode/cpnode/internal/kafka/recordtime"
 )
 
 // jsonRecord is a record as consume prints it. Bytes that are not UTF-8 are in base64, and a
@@ -51,7 +50,7 @@ func encode(data []byte) (text *string, encoding string) {
 
 // AppendJSON appends a record of a topic with so many partitions as one line.
 func AppendJSON(line []byte, r *kgo.Record, partitions int, decoded DecodedFields) []byte {
-	j := jsonRecord{r.Topic, r.Partition, r.Offset, new(recordtime.Millis(r)), pairOf(r.Key, r.Value),
+	j := jsonRecord{r.Topic, r.Partition, r.Offset, new(TimestampMillis(r)), pairOf(r.Key, r.Value),
 		make([]jsonPair, len(r.Headers)), decoded, 0}
 	if r.Key != nil {
 		j.PartitionCount = partitions

@@ -6,14 +6,14 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/cpnode/cpnode/archive/filecheck"
+	"github.com/cpnode/cpnode/archive/walk"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/raftnode/datadir"
 	"github.com/cpnode/cpnode/store"
 )
 
 const (
-	maxStats       = filecheck.MaxStats
+	maxStats       = walk.MaxLookUps
 	maxMissingKeys = 10
 )
 
@@ -65,7 +65,7 @@ func (o *Objects) lookUp(ctx context.Context, files fileScan, objects objectstor
 		_, err := files(fn)
 		return err
 	}
-	return filecheck.Missing(ctx, scan, objects, useListing, func(f store.File) { o.addMissing(f.ObjectKey) })
+	return walk.MissingFiles(ctx, scan, objects, useListing, func(f store.File) { o.addMissing(f.ObjectKey) })
 }
 
 func (o *Objects) addMissing(key string) {

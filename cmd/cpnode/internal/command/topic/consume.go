@@ -25,7 +25,6 @@ import (
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/lists"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/output"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/topicinfo"
-	"github.com/cpnode/cpnode/internal/kafka/recordtime"
 	"github.com/cpnode/cpnode/registry/serde"
 )
 
@@ -183,7 +182,7 @@ var recordFields = map[string]func(*kgo.Record) []byte{
 	"partition": func(r *kgo.Record) []byte { return strconv.AppendInt(nil, int64(r.Partition), 10) },
 	"offset":    func(r *kgo.Record) []byte { return strconv.AppendInt(nil, r.Offset, 10) },
 	"timestamp": func(r *kgo.Record) []byte {
-		return time.UnixMilli(recordtime.Millis(r)).UTC().AppendFormat(nil, "2006-01-02T15:04:05.000Z")
+		return time.UnixMilli(kafkaclient.TimestampMillis(r)).UTC().AppendFormat(nil, "2006-01-02T15:04:05.000Z")
 	},
 	"key":   func(r *kgo.Record) []byte { return r.Key },
 	"value": func(r *kgo.Record) []byte { return r.Value },

@@ -1,4 +1,4 @@
-package recordtime
+package kafkaclient
 
 import (
 	"math"
@@ -22,6 +22,6 @@ func TestATimestampKeepsItsYear(t *testing.T) {
 		options := kgo.ProcessFetchPartitionOpts{DisableCRCValidation: true}
 		fetched, _ := kgo.ProcessFetchPartition(options, response, kgo.DefaultDecompressor(), nil)
 		require.NoError(t, fetched.Err)
-		require.Equal(t, read, Millis(fetched.Records[0]))
+		require.Equal(t, read, TimestampMillis(fetched.Records[0]))
 	}
 }

@@ -49,6 +49,7 @@ func addReleasedData(t *testing.T, file string) {
 	n.Flags = []string{
 		"--peers", nodes.Peers(n), "--inline.gather.max.age.ms=86400000", "--produce.commit.interval.ms=5",
 		"--schema.registry.addr=127.0.0.1:0", "--scrub.period.ms=30d", fmt.Sprint("--transaction.max.timeout.ms=", math.MaxInt32),
+		"--log.cleaner.min.cleanable.ratio=0.9", // a default for new topics, which the state stores
 	}
 	require.NoError(t, n.Start())
 	require.NoError(t, n.AwaitReady(t.Context()))
@@ -92,7 +93,7 @@ func storeSamples(t *testing.T, n *nodes.Node, do func(input, line string)) {
 	do("", "access on --yes")
 	do("till\n", "user add shop")
 	do("", "acl add shop --allow write --topic orders")
-	do("", "quota set shop --produce 1MiB")
+	do("", "quota set shop --produce 1MiB --mutations 2.5")
 	do("", "token create shop --for 3650d")
 	do("topics: [{name: pruned}]", "apply -f - --yes")
 	do(noTopics, "apply -f - --prune topics --yes")
@@ -112,7 +113,8 @@ func storeSamples(t *testing.T, n *nodes.Node, do func(input, line string)) {
 	do("", "group reset workers --share --topic orders --to start --yes")
 	do("", "topic create validated --config confluent.value.schema.validation=true")
 	storeReplicaLists(t, n)
-	storeTable(t, n, do)
+	storeTable(t, n, do, "customers", "")
+	storeTable(t, n, do, "typed", " --config table.format.version=3 --config table.key.format=raw --config table.column.types=visits:int")
 	storeStreamsGroup(t, n)
 	storeDeadLetterConfig(t, n, do)
 	do("", "worker run scrubber")
@@ -144,20 +146,22 @@ func storeReplicaLists(t *testing.T, n *nodes.Node) {
 	require.NoError(t, kerr.ErrorForCode(response.Topics[0].ErrorCode))
 }
 
-// storeTable leaves an upsert table with a replaced row and an erased one.
-func storeTable(t *testing.T, n *nodes.Node, do func(input, line string)) {
-	do("", "topic create customers --config table.enable=true --config table.mode=upsert --config table.format=json "+
-		"--config table.max.lag.ms=1000")
+// storeTable leaves an upsert table with replaced rows, an erased row, and a value of the wrong type.
+// flags are added to the creation of its topic.
+func storeTable(t *testing.T, n *nodes.Node, do func(input, line string), name, flags string) {
+	do("", "topic create "+name+" --config table.enable=true --config table.mode=upsert --config table.format=json "+
+		"--config table.max.lag.ms=1000"+flags)
 	produce := func(records string, rows int) {
-		do(records, "topic produce customers -K =")
+		do(records, "topic produce "+name+" -K =")
 		require.Eventually(t, func() bool {
-			described := cpnode(t, "table", "describe", "customers", "--data-dir", n.Dir, "-o", "json")
+			described := cpnode(t, "table", "describe", name, "--data-dir", n.Dir, "-o", "json")
 			return strings.Contains(described.stdout, fmt.Sprintf(`"rows": %d,`, rows))
 		}, time.Minute, 50*time.Millisecond)
 	}
 	produce(`a={"visits": 1}`+"\n"+`b={"visits": 1}`+"\n", 2)
 	produce(`a={"visits": 2}`+"\n"+`c={"visits": 1}`+"\n", 3)
-	do("", "table erase customers --key b --yes")
+	do("", "table erase "+name+" --key b --yes")
+	produce(`c={"visits": 2}`+"\n"+`d={"visits": "many"}`+"\n", 3)
 }
 
 // storeStreamsGroup leaves a streams group with one member and its topology.

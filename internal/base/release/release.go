@@ -13,7 +13,7 @@ var packagedAs string
 var packagedFrom string
 
 // sourceVersion is the version of this source tree. tools/release/version reads it.
-const sourceVersion = "0.8.0-dev"
+const sourceVersion = "0.9.0-dev"
 
 // Version is the version that this binary was built as.
 func Version() string { return cmp.Or(packagedAs, sourceVersion) }

@@ -143,7 +143,7 @@ sim-exact: ## Check that --exact repeats a seed exactly. It compiles everything 
 sim-seeded: ## Check that the simulator finds its seeded bugs.
 	go run ./jepsen/seeded -only simulated:
 
-# The run and its verdict are left in RUN. OLD names the binary of an earlier release for the workload scaling.
+# The run and its verdict are left in RUN. OLD names the binary of the previous release for the workload scaling.
 WORKLOAD ?= general
 FAULTS   ?= $(if $(filter general all,$(WORKLOAD)),all)
 FOR      ?= $(duration.$(WORKLOAD))

@@ -38,8 +38,8 @@ def from_release(r: Release) -> None:
     assert r.secrets() == secrets and not nodes & r.uids()
     assert r.broker_user()["role"] == "user"
     r.upgrade({"image": {"tag": "new"}})
-    assert r.secrets() == secrets and r.get("configmap", "cpnode")
-    r.say("an upgrade from 0.4.0 keeps the Secrets, and demotes the brokers' user")
+    assert r.secrets() == secrets
+    r.say("an upgrade from the previous release keeps the Secrets")
 
     r.helm("rollback", "cpnode", "1", "--wait", "--timeout=10m")
     assert r.secrets() == secrets
@@ -56,27 +56,9 @@ def without_hooks(r: Release) -> None:
     r.upgrade({"image": {"tag": "new"}}, "--no-hooks")
     r.upgrade({}, "--no-hooks")
     r.await_rollout()
-    assert r.secrets() == secrets and r.get("configmap", "cpnode")
+    assert r.secrets() == secrets
     expect(r.upgrade({"nodes": {"replicas": 1}}, "--no-hooks", fails=True), "cluster remove")
-    r.say("an upgrade from 0.4.0 keeps the Secrets, and fewer nodes are rejected")
-
-
-@scenario
-def old_image(r: Release) -> None:
-    r.upgrade({"image": {"tag": "0.4.0"}, "config": {"broker.drain.ms": 2000}}, chart=OLD_CHART)
-    r.start_writing()
-    r.hurry()
-    before = r.uids() | r.uids("cpnode-broker")
-    expect(r.upgrade({}), "warning: no zone is known")
-    assert not before & (r.uids() | r.uids("cpnode-broker"))
-    assert {pod["spec"]["containers"][0]["image"] for pod in (r.pods() | r.pods("cpnode-broker")).values()} == {
-        "registry.example.org/cpnode:0.4.0"}
-    r.say("the values of 0.4.0 work, also if they name its image")
-
-    expect(r.upgrade({"image": {"tag": ""}}), "set zoneLookup=true")
-    assert not r.permissions("cpnode")
-    assert "no zone is known" not in r.upgrade({"zoneLookup": True})
-    r.say("an upgrade creates a ClusterRole only if it is asked to")
+    r.say("an upgrade from the previous release keeps the Secrets, and fewer nodes are rejected")
 
 
 @scenario
@@ -623,7 +605,7 @@ def rendering(r: Release) -> None:
     r.kubectl("apply", "-f", "deploy/kubernetes")
     r.helm("install", "cpnode", CHART, "--values=deploy/helm/manifests.yaml", "--take-ownership", "--force-conflicts", "--no-hooks",
            "--set=skipConfigCheck=true")  # the Secrets do not exist here
-    r.say("the manifests replace those of 0.4.0, and the chart adopts them")
+    r.say("the manifests replace those of the previous release, and the chart adopts them")
 
 
 def passes(name: str) -> bool:

@@ -1,7 +1,7 @@
 //go:build ignore
 
 // Find_batches URL BUCKET TOPIC prints "OFFSET TIMESTAMP" for each record in partition 0 of a topic, as a broker behind
-// find-batches counts them through its rows. The script upgrade builds it within the source of an earlier release.
+// find-batches counts them through its rows. The script upgrade builds it within the source of the previous release.
 // So its imports are those of that release, and do not follow a package that moves.
 package main
 
@@ -13,7 +13,7 @@ import (
 	"path/filepath"
 
 	"github.com/cpnode/cpnode/api"
-	"github.com/cpnode/cpnode/broker/internal/recordbatch"
+	"github.com/cpnode/cpnode/internal/recordbatch"
 	"github.com/cpnode/cpnode/ops"
 )
 

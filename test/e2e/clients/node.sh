@@ -47,23 +47,20 @@ follow() { # CLIENT HOME TOPIC ROLE [PROPERTIES]
 	esac
 }
 
-# old_release prints the folder with the cpnode of that release, built from the git history. A script may choose another release;
-# only this one gets a find-batches reader too.
-release=a5dc3e1
+# old_release prints the directory with the previous release's cpnode and find-batches reader, built from the git history.
+release=1c886b17
 old_release() {
 	if ! git cat-file -e $release 2>/dev/null; then
-		echo "FAILED: the commit $release of an earlier release is missing: use a git clone, and run \`git fetch --unshallow\` in a shallow one" >&2
+		echo "FAILED: the commit $release of the previous release is missing: use a git clone, and run \`git fetch --unshallow\` in a shallow one" >&2
 		return 1
 	fi
-	local old programs=(./cmd/cpnode)
-	[ $release != a5dc3e1 ] || programs+=(./broker/reader)
+	local old
 	old=$(dirname "$(./run --home franz-go)")/$release-$(sha1sum <find_batches.go | head -c 12)
 	if [ ! -e "$old" ]; then
 		mkdir -p "$work/source/broker/reader"
 		git -C ../../.. archive $release | tar -x -C "$work/source"
 		sed 1,2d find_batches.go >"$work/source/broker/reader/main.go"
-		# Releases 0.4.0 to 0.7.0 do not compile with Go 1.27, where their JSON library lacks a function.
-		GOTOOLCHAIN=go1.26.8 GOWORK=off go build -C "$work/source" -o "$work/built/" "${programs[@]}" || return 1
+		GOWORK=off go build -C "$work/source" -o "$work/built/" ./cmd/cpnode ./broker/reader || return 1
 		mv -T "$work/built" "$old"
 	fi
 	echo "$old"

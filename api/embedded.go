@@ -27,8 +27,7 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// Node is what the api needs of a node. A wrapper should embed *raftnode.Node, which has further methods that Embedded uses if it
-// finds them. NewEmbedded logs those that are missing.
+// Node is what the api needs of a node. [raftnode.Node] implements it, and documents each method.
 type Node interface {
 	access.State
 	Propose(ctx context.Context, w ops.Write) (raftnode.Result, error)
@@ -53,6 +52,19 @@ type Node interface {
 	AwaitEverywhere(ctx context.Context) (behind []string)
 	HandleNotes(note func() json.RawMessage)
 	Notes(ctx context.Context) map[string]json.RawMessage
+	MarkedBefore(ms int64) int64
+	Leading() bool
+	Staleness() time.Duration
+	Lineage() store.Lineage
+	Now() time.Time
+	LogChanges(position uint64, buf []store.LogKey) raftnode.LogChanges
+	NoteReader()
+	QuotaVersion() int64
+	ShareClientsVersion() int64
+	Retire(ctx context.Context, id string, force bool) (drained bool, err error)
+	StoreReport() raftnode.StoreReport
+	Instance() string
+	BytesByNode() map[string]int64
 }
 
 var _ Node = (*raftnode.Node)(nil)
@@ -88,8 +100,7 @@ const DefaultRequestMemory = 512 << 20
 // linearizable reads to the leader, so it works on any node.
 type Embedded struct {
 	Operations
-	node     Node
-	optional optionalMethods
+	node Node
 	// id is the node's.
 	id string
 	// self is the identity of the calls that this process makes.
@@ -154,7 +165,6 @@ func NewEmbedded(node Node, config EmbeddedConfig) *Embedded {
 		memory:     budget.New(cmp.Or(config.RequestMemory, DefaultRequestMemory), int64(config.Limits.RequestBytes)),
 		operations: map[string]*operation{},
 	}
-	e.optional = findOptionalMethods(node, config.Logger)
 	e.oauth = config.OAuth
 	e.hasAuditLog = config.Audit != nil
 	e.compressor.Concurrency = responseCompressors

@@ -192,8 +192,8 @@ func (e *Embedded) localStatus(read raftnode.ReadOptions) (any, Info, error) {
 				m.Problem = err.Error()
 				m.ProblemCode = string(problem.CodeOf(err, problem.NodeOther))
 			}
-			if marker := markerOf(e.optional.storeReport()); marker != "" {
-				m.Instance = e.optional.instance()
+			if marker := markerOf(e.node.StoreReport()); marker != "" {
+				m.Instance = e.node.Instance()
 				m.StoreMarker = marker
 			}
 		}

@@ -153,10 +153,10 @@ func (f *feed) addEvents(tx *store.ReadTx, frame *feedFrame) (err error) {
 }
 
 // QuotaVersion returns the version that a stale ListQuotas would return, at the cost of an atomic load.
-func (e *Embedded) QuotaVersion() int64 { return e.optional.quotaVersion() }
+func (e *Embedded) QuotaVersion() int64 { return e.node.QuotaVersion() }
 
 // ShareClientsVersion returns the version that a stale ListShareClients would return, at the cost of an atomic load.
-func (e *Embedded) ShareClientsVersion() int64 { return e.optional.shareClientsVersion() }
+func (e *Embedded) ShareClientsVersion() int64 { return e.node.ShareClientsVersion() }
 
 // zone returns the configured rack of this node, or else that with which its broker has registered.
 func (e *Embedded) zone(ctx context.Context) (rack string, err error) {

@@ -172,7 +172,7 @@ func (b *healthBoard) strandedObjects() (all []StrandedObjects) {
 func reportHealth(ctx context.Context, e *Embedded, r *ReportHealthRequest) (*ReportHealthResponse, error) {
 	// A leader whose disk hangs has stopped leading before it knows its successor. It could not have a broker fenced, so it must not
 	// take reports.
-	if e.node.LeaderID() != e.id || !e.optional.leading() {
+	if e.node.LeaderID() != e.id || !e.node.Leading() {
 		return nil, raftnode.ErrNotLeader
 	}
 	own := healthReport{*r, time.Now()}

@@ -41,7 +41,7 @@ func (e *Embedded) WatchLogs(ctx context.Context) iter.Seq[LogChanges] {
 
 // logChanges returns the changes after the last ones, whose slice it reuses. The zero value begins with a reset.
 func (e *Embedded) logChanges(last raftnode.LogChanges) raftnode.LogChanges {
-	return e.optional.logChanges(last.Position, last.Logs[:0])
+	return e.node.LogChanges(last.Position, last.Logs[:0])
 }
 
 // noteReader tells the node that a client reads its logs, so that the leader sends it commits at once. A client that polls then sees
@@ -49,6 +49,6 @@ func (e *Embedded) logChanges(last raftnode.LogChanges) raftnode.LogChanges {
 func (e *Embedded) noteReader(req ops.Request) {
 	switch req.(type) {
 	case *ops.FindBatchesRequest, *ops.ListOffsetsRequest:
-		e.optional.noteReader()
+		e.node.NoteReader()
 	}
 }

@@ -29,7 +29,7 @@ func clusterRemove(ctx context.Context, e *Embedded, r *ClusterRemoveRequest) (*
 // awaitDrain asks the node's broker to drain, and polls until it has, or until maxDrainWait has passed.
 func (e *Embedded) awaitDrain(ctx context.Context, r *ClusterRemoveRequest) (drained bool, err error) {
 	for began := time.Now(); ; {
-		drained, err = e.optional.retire(ctx, r.NodeID, r.Force)
+		drained, err = e.node.Retire(ctx, r.NodeID, r.Force)
 		if drained || err != nil || time.Since(began) >= maxDrainWait {
 			return drained, err
 		}

@@ -28,7 +28,7 @@ func inlineBytesOf(req ops.Request) int64 {
 // MetadataByNode returns the bytes that this node has exchanged with each other node since its start, without inline records. It counts
 // both directions of the connections that this node has opened. The total of a follower falls while that follower misses records.
 func (e *Embedded) MetadataByNode() map[string]int64 {
-	totals := e.optional.bytesByNode()
+	totals := e.node.BytesByNode()
 	forwarded := e.inline.forwarded.Totals()
 	for id := range totals {
 		totals[id] -= forwarded[id] + e.inline.replicated.Load()

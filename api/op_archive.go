@@ -116,7 +116,7 @@ func (e *Embedded) ReadOnly() error { return ops.NotOwner(e.lineage()) }
 // state.
 func (e *Embedded) LeaderEpoch() int32 { return e.lineage().LeaderEpoch }
 
-func (e *Embedded) lineage() store.Lineage { return e.optional.lineage() }
+func (e *Embedded) lineage() store.Lineage { return e.node.Lineage() }
 
 // archiveLagLimit is twelve default intervals, and the threshold of the alert.
 const archiveLagLimit = time.Minute

@@ -165,7 +165,7 @@ func (e *Embedded) updateHolds(ctx context.Context, update ops.UpdateHolds) (ops
 }
 
 // nowMs returns the time by the clock with which the node stamps its log entries.
-func (e *Embedded) nowMs() int64 { return e.optional.now().UnixMilli() }
+func (e *Embedded) nowMs() int64 { return e.node.Now().UnixMilli() }
 
 // unheldFiles is get-files-to-delete without the files that are held. Whether a hold has ended depends on the clock, which
 // no query of the state reads.

@@ -50,7 +50,7 @@ func (s *Server) brokerFeed(w http.ResponseWriter, r *http.Request) {
 
 // checkCanFeed returns an error if this node's state is too old to feed a broker.
 func (s *Server) checkCanFeed() error {
-	if s.embedded.optional.staleness() > maxFeedStaleness && s.embedded.node.Ready() == nil {
+	if s.embedded.node.Staleness() > maxFeedStaleness && s.embedded.node.Ready() == nil {
 		return ops.Errorf(ops.NoLeader, "this node's state is more than %s old", maxFeedStaleness)
 	}
 	return s.checkCanWatch()

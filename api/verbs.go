@@ -100,7 +100,7 @@ func runHeartbeat(ctx context.Context, e *Embedded, req ops.Request, _ raftnode.
 // marked for deletion, and none that a backup needs (store.Hold).
 func runFilesToDelete(ctx context.Context, e *Embedded, req ops.Request, read raftnode.ReadOptions) (any, Info, error) {
 	r := *req.(*ops.GetFilesToDeleteRequest)
-	r.MarkedBefore = e.optional.markedBefore(r.MarkedBefore)
+	r.MarkedBefore = e.node.MarkedBefore(r.MarkedBefore)
 	return runQuery(ctx, e, &unheldFiles{r, e.nowMs()}, read)
 }
 

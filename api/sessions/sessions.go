@@ -23,14 +23,10 @@ type Node interface {
 	View(ctx context.Context, o raftnode.ReadOptions, fn func(*store.ReadTx) error) (raftnode.ReadInfo, error)
 	// Events returns a counter that increases with every acknowledged change to a broker. Other changes may increase it too.
 	Events() uint64
+	// Leading reports whether the node can still act as the leader. The context of Run is not enough, because it does not end
+	// while the node's disk hangs, even if the other nodes have long elected a new leader.
+	Leading() bool
 }
-
-// leadershipChecker is an optional ability of a Node: it reports whether the node can still act as the leader. The context
-// of Run is not enough, because it does not end while the node's disk hangs, even if the other nodes have long elected a new
-// leader.
-type leadershipChecker interface{ Leading() bool }
-
-var _ leadershipChecker = (*raftnode.Node)(nil)
 
 // Config configures Sessions. Only Timeout is required.
 type Config struct {
@@ -54,7 +50,6 @@ const checksPerTimeout = 10
 // Sessions tracks the sessions of all brokers. It is safe for concurrent use.
 type Sessions struct {
 	node    Node
-	leader  leadershipChecker // nil if the node does not implement it
 	config  Config
 	metrics *metrics
 
@@ -106,7 +101,6 @@ func New(node Node, config Config) *Sessions {
 		config.Logger = slog.New(slog.DiscardHandler)
 	}
 	s := &Sessions{node: node, config: config}
-	s.leader, _ = node.(leadershipChecker)
 	s.metrics = newMetrics(s, config.Registerer)
 	return s
 }
@@ -116,7 +110,7 @@ func New(node Node, config Config) *Sessions {
 func (s *Sessions) Heartbeat(
 	ctx context.Context, r *ops.BrokerHeartbeatRequest,
 ) (response *ops.BrokerHeartbeatResponse, index uint64, err error) {
-	if s.renewSession(r) && s.isLeader() {
+	if s.renewSession(r) && s.node.Leading() {
 		s.metrics.memory.Inc()
 		response = &ops.BrokerHeartbeatResponse{
 			Error:       ops.None,
@@ -144,9 +138,6 @@ func (s *Sessions) Heartbeat(
 	}
 	return response, result.Index, nil
 }
-
-// isLeader reports whether the node can still act as the leader. It assumes so if the node cannot tell.
-func (s *Sessions) isLeader() bool { return s.leader == nil || s.leader.Leading() }
 
 // renewSession renews the sender's session, if it has one with the same broker epoch. It reports whether the heartbeat can
 // be acknowledged from memory, which requires that Node.Events has not changed since the session was last confirmed.
@@ -242,7 +233,7 @@ func (s *Sessions) reset(brokers map[int32]session) {
 // fenceExpired fences the brokers whose sessions have expired. It stops at the first error, and leaves the rest to the next
 // check.
 func (s *Sessions) fenceExpired(ctx context.Context) error {
-	if !s.isLeader() {
+	if !s.node.Leading() {
 		return nil
 	}
 	var expired []ops.FenceSilentBroker

@@ -35,6 +35,8 @@ type sharing struct {
 
 func (*sharing) Events() uint64 { return 0 }
 
+func (*sharing) Leading() bool { return true }
+
 func (*sharing) Propose(context.Context, ops.Write) (raftnode.Result, error) {
 	return raftnode.Result{Answer: &ops.BrokerHeartbeatResponse{Error: ops.None}}, nil
 }

@@ -172,6 +172,9 @@ func (c children) excerpt(t try, said []byte) string {
 // is to be had in tests only, so this is one.
 func child(args []string) (err error) {
 	defer must.Catch(&err)
+	if len(must.Get(os.ReadDir("."))) > 0 {
+		return errors.New(childArg + " writes into the working directory, which must be empty")
+	}
 	seed := must.Get(strconv.ParseUint(args[0], 10, 64))
 	keep := must.Get(numbers(args[1]))
 	t := try{seed: seed, keep: keep, verbose: args[2] == "true"}

@@ -12,7 +12,6 @@ PACKAGES ?= ./...
 FUZZTIME ?= 10000x
 SHARE    ?= 0/1
 LINTER   := bin/golangci-lint
-RULES    := bin/linerules
 
 # Every target but those in bin/ is a command.
 .PHONY: $(shell sed -n 's/^\([a-z-]*\):.*\#\# .*/\1/p' Makefile)
@@ -25,10 +24,10 @@ help: ## List the targets.
 build: ## Build bin/cpnode.
 	$(GO) build -o bin/cpnode ./cmd/cpnode
 
-# The product is every folder with Go packages but the harness and the benchmark. Of test/, two packages check the product.
+# The product is every folder with Go packages but the harness and the benchmark. Of test/, three packages check the product.
 HARNESS := bench deploy jepsen test tools
 FOLDERS := $(sort $(foreach file,$(wildcard */*.go */*/*.go),$(firstword $(subst /, ,$(file)))))
-PRODUCT := $(patsubst %,./%/...,$(filter-out $(HARNESS),$(FOLDERS))) ./test/checks/model ./test/e2e/manual
+PRODUCT := $(patsubst %,./%/...,$(filter-out $(HARNESS),$(FOLDERS))) ./test/checks/layers ./test/checks/model ./test/e2e/manual
 
 # The long tests are those that ask testing.Short(), or have the build tag long. The value of TESTFLAGS is not expanded, so that
 # a pattern can end in $.
@@ -40,9 +39,8 @@ test: ## Run the product's short tests. PACKAGES=./store selects others, and TES
 test-all: ## Run the long tests too, and those of the fault harness and the benchmark.
 	go run ./test/framework/suite -tags=long $(value TESTFLAGS) $(PACKAGES)
 
-lint: $(LINTER) $(RULES) ## Run the linter, which includes go vet, and the rules for lines.
+lint: $(LINTER) ## Run the linter, which includes go vet.
 	$(LINTER) run --allow-parallel-runners ./...
-	$(RULES)
 
 all: build lint test ## Build, lint and test.
 
@@ -169,26 +167,6 @@ jepsen: ## Run real processes under faults. It takes WORKLOAD=transactions, FAUL
 jepsen-quick: ## Run the quick faults of the workloads tables and progress, for a minute each.
 	go run ./jepsen --workloads tables --faults quick $(RUN)-tables
 	go run ./jepsen --workloads progress --franz-go --faults quick $(RUN)-progress
-
-# Earlier names of make jepsen with variables.
-NAMED := $(addprefix jepsen-,transactions compaction schemas tables groups shares scaling migration progress)
-.PHONY: $(NAMED) jepsen-long jepsen-reclaim jepsen-matrix jepsen-recovery
-
-$(NAMED): jepsen-%:
-	@$(MAKE) --no-print-directory jepsen WORKLOAD=$*
-
-jepsen-long:
-	@$(MAKE) --no-print-directory jepsen FOR=30m
-
-jepsen-reclaim:
-	@$(MAKE) --no-print-directory jepsen WORKLOAD=recovery FOR=15m
-
-jepsen-matrix:
-	@$(MAKE) --no-print-directory jepsen WORKLOAD=all
-
-jepsen-recovery:
-	@$(MAKE) --no-print-directory jepsen WORKLOAD=recovery RUN=$(RUN)-s3
-	@$(MAKE) --no-print-directory jepsen WORKLOAD=recovery STORE=directory RUN=$(RUN)-directory
 
 ##@ With other programs (docs/failure-testing.md says what each needs)
 
@@ -332,16 +310,8 @@ vet-darwin: ## Vet the packages that the binary links as macOS builds them.
 	packages=$$($(DARWIN) go list -deps -f '{{if and .Module .Module.Main}}{{.ImportPath}}{{end}}' ./cmd/cpnode) && \
 		$(DARWIN) bin/vet -test=false $$packages
 
-lint-backlog: $(RULES) ## Record the long lines that older files still have. Run it after moving or cleaning up files.
-	$(RULES) -update
-
-lint-proof: $(LINTER) $(RULES) ## Show that the linter refuses what it is to refuse.
-	tools/lint-proof $(LINTER) $(RULES)
-
-# tools/ is a module of its own, which make test does not reach.
-$(RULES): $(wildcard tools/linerules/*.go)
-	go test -C tools ./linerules
-	go build -C tools -o ../$@ ./linerules
+lint-proof: $(LINTER) ## Show that the linter rejects a clock, randomness and the environment below the log.
+	tools/lint-proof $(LINTER)
 
 $(LINTER): tools/go.sum
 	$(GO) build -C tools -o ../$@ github.com/golangci/golangci-lint/v2/cmd/golangci-lint

@@ -1,8 +1,6 @@
 package ops
 
 import (
-	"slices"
-
 	"github.com/cpnode/cpnode/store"
 )
 
@@ -21,16 +19,7 @@ type CreateAclsResponse struct {
 func (r *CreateAclsRequest) Validate(Limits) error { return checkACLs(r.ACLs) }
 
 // Begin returns steps that log one entry, or none if nothing would change.
-func (r *CreateAclsRequest) Begin(Settings) Steps {
-	var steps Steps = stepsForRequest(r)
-	if slices.ContainsFunc(r.ACLs, func(a ACL) bool { return a.ResourceType == ResourceSubject }) {
-		steps = gate(steps, SubjectACLsLevel, "acls: the resource type "+ResourceSubject)
-	}
-	if slices.ContainsFunc(r.ACLs, func(a ACL) bool { return a.NamesGroup() }) {
-		steps = gate(steps, GroupACLsLevel, "acls: a principal Group:NAME")
-	}
-	return steps
-}
+func (r *CreateAclsRequest) Begin(Settings) Steps { return stepsForRequest(r) }
 
 // decide adds the ACLs that are not stored yet, or none if they would exceed the limit.
 func (r *CreateAclsRequest) decide(tx *store.ReadTx, _ int64) (out decision[*CreateAclsResponse], err error) {

@@ -15,7 +15,7 @@ const maxDeletedUsers = 10_000
 
 // deleteUser removes a user, which must exist, and remembers its name.
 func deleteUser(tx *store.WriteTx, name string) error {
-	if err := tx.DropUser(name); err != nil || tx.Meta().FeatureLevel < exclusiveNamesLevel {
+	if err := tx.DropUser(name); err != nil || !rulesOf(&tx.ReadTx).hasExclusiveNames() {
 		return err
 	}
 	all, err := tx.Access()

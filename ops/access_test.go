@@ -92,15 +92,6 @@ func TestBadUsersAndACLs(t *testing.T) {
 	}
 }
 
-func TestGroupACLsNeedTheirLevel(t *testing.T) {
-	n := newNode(t, ops.DefaultSettings())
-	n.level(ops.GroupACLsLevel - 1)
-	r := &ops.CreateAclsRequest{ACLs: []ops.ACL{{ResourceType: "TOPIC", ResourceName: "t", Principal: "Group:staff", Host: "*"}}}
-	n.refusesUnlogged(r, "Group:NAME: requires feature level 9")
-	n.level(ops.GroupACLsLevel)
-	n.changes(ops.None, 1, r)
-}
-
 func (n *node) deletedUsers() map[string]bool {
 	names := map[string]bool{}
 	require.NoError(n.t, n.view(func(tx *store.ReadTx) error {

@@ -135,7 +135,7 @@ func (r *FindBatchesToMergeRequest) Query(tx *store.ReadTx, lim Limits) (any, er
 	}
 	response := &FindBatchesToMergeResponse{Partitions: []PartitionToMerge{}, Files: []FileToMerge{}, NodeIDs: []string{},
 		MaxItems: int64(min(lim.Batches, lim.ListedMaximum))}
-	if err := listMergers(tx, response, r.Shards == 0); err != nil || tx.Meta().FeatureLevel < MergesLevel {
+	if err := listMergers(tx, response, r.Shards == 0); err != nil {
 		return response, err
 	}
 	logs := tx.Meta().Totals.LiveLogs
@@ -248,7 +248,7 @@ func (s *mergeScan) visitLog(k store.LogKey, l *store.Log) (bool, error) {
 		s.listed += last - first
 		p := PartitionToMerge{TopicID: k.Topic, Partition: k.Partition,
 			Count: count, LogBatches: l.Batches(), LogBytes: l.ByteSize, Batches: s.batches[first:last:last]}
-		if meta := s.tx.Meta(); meta.FeatureLevel >= MergeRangesLevel {
+		if meta := s.tx.Meta(); rulesOf(s.tx).mergesByRanges() {
 			life := s.retention.Lifetime(l, meta.LastClockMs)
 			p.TopicPartitions = s.partitions
 			p.LifetimeMs = life.Ms

@@ -95,7 +95,6 @@ func (r *MergeBatchesRequest) Validate(lim Limits) error {
 func (r *MergeBatchesRequest) Begin(s Settings) Steps {
 	return &swapSteps[MergeBatch]{
 		request: r, batches: r.Batches, rowsPerEntry: s.MergeRows,
-		guard: func(tx *store.ReadTx) error { return needsLevel(tx, InlineLevel, "gathers", r.Gathers) },
 		weigh: func(b *MergeBatch) int64 { return b.Replaced },
 		log:   func(b *MergeBatch) LogRef { return LogRef{b.TopicID, b.Partition} },
 		command: func(batches []MergeBatch, p swapProgress) swapCommand {

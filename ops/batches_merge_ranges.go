@@ -28,7 +28,7 @@ func listMergers(tx *store.ReadTx, response *FindBatchesToMergeResponse, withRan
 		}
 		return true
 	})
-	if err != nil || tx.Meta().FeatureLevel < MergeRangesLevel {
+	if err != nil || !rulesOf(tx).mergesByRanges() {
 		return err
 	}
 	// Each broker leads an equal range of the partitions in its zone. Sort by the middle of that range, (rank + 1/2) / size of

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"math"
-	"slices"
 
 	"github.com/cpnode/cpnode/store"
 )
@@ -65,9 +64,6 @@ func (r *MoveBatchesRequest) Validate(lim Limits) error {
 func (r *MoveBatchesRequest) Begin(s Settings) Steps {
 	return &swapSteps[MoveBatch]{
 		request: r, batches: r.Batches, rowsPerEntry: s.MergeRows,
-		guard: func(tx *store.ReadTx) error {
-			return needsLevel(tx, LostRecordsLevel, "lost", slices.ContainsFunc(r.Batches, func(b MoveBatch) bool { return b.Lost }))
-		},
 		weigh: func(b *MoveBatch) int64 {
 			if b.Unmerged {
 				return MaxReplaced

@@ -54,7 +54,7 @@ type copiedRange struct{ first, last, bytes int64 }
 // which the old one has had dead bytes, so that copying does not postpone their removal.
 func (f *swapFile) trackCopy(tx *store.ReadTx, k store.LogKey, l *store.Log, c copiedRange, nowMs int64) error {
 	f.copies.Add(k, c.last, c.bytes)
-	if c.first >= l.LogStartOffset || tx.Meta().FeatureLevel < ReclaimLevel {
+	if c.first >= l.LogStartOffset || !rulesOf(tx).tracksLiveBytes() {
 		return nil
 	}
 	first, _, err := firstBatch(tx, l)

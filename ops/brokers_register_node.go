@@ -1,7 +1,6 @@
 package ops
 
 import (
-	"cmp"
 	"math"
 
 	"github.com/cpnode/cpnode/store"
@@ -47,15 +46,7 @@ func (r *RegisterNodeBrokerRequest) Validate(lim Limits) error {
 }
 
 // Begin returns steps that log one entry, or none if the incarnation is already registered.
-func (r *RegisterNodeBrokerRequest) Begin(Settings) Steps {
-	steps := stepsForRequest(r)
-	steps.guard = func(tx *store.ReadTx) error {
-		return cmp.Or(
-			needsLevel(tx, TransientLevel, "transient", r.Transient),
-			needsLevel(tx, AccessLevel, "tls_endpoint", r.TLSEndpoint != ""))
-	}
-	return steps
-}
+func (r *RegisterNodeBrokerRequest) Begin(Settings) Steps { return stepsForRequest(r) }
 
 // decide registers the node's broker as fenced, with a new epoch. A retry from the same incarnation keeps its epoch. The broker
 // has no replicas, so no partition needs to be updated.

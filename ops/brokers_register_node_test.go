@@ -60,14 +60,10 @@ func TestNodeBrokersKeepNoReplicas(t *testing.T) {
 	n.is(0, ops.StateBornDiskless, 1, 2, 2, 1)
 }
 
-// The address for TLS waits for its level, and then joins a registration without ending its session.
+// The address for TLS joins a registration without ending its session.
 func TestTLSEndpointOfNodeBroker(t *testing.T) {
 	n := play(t, ops.DefaultSettings(), registersNode("a", "x", 1_000_001, 1), heartbeats(1_000_001, 1))
-	n.level(ops.AccessLevel - 1)
 	const request = `{"node_id": "a", "incarnation_id": "x", "rack": "r", "endpoints": ["a:9092"], "tls_endpoint": "a:9093"}`
-	_, code := n.do("register-node-broker", startMs, []byte(request))
-	require.Equal(t, ops.UnsupportedFeatureLevel, code)
-
 	n.level(ops.AccessLevel)
 	adds := step{"register-node-broker", request, `{"error": "NONE", "broker_id": 1000001, "broker_epoch": 1}`, 1}
 	n.later(adds, adds.logs(0), registersNode("a", "x", 1_000_001, 1).logs(0))
@@ -85,8 +81,6 @@ func TestRegisterTransientBroker(t *testing.T) {
 		return heartbeats(2_000_000+epoch, epoch).wants(`{"error": "BROKER_ID_NOT_REGISTERED", "fenced": true, "session_ms": -1}`).logs(0)
 	}
 	n := newNode(t, ops.DefaultSettings())
-	n.level(ops.TransientLevel - 1)
-	n.refusesUnlogged(&ops.RegisterNodeBrokerRequest{NodeID: "a", IncarnationID: "x", Transient: true}, "transient: requires feature level 7")
 	n.level(ops.TransientLevel)
 	n.play(startMs,
 		joins("x", "h:1", true, 1),

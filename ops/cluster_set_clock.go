@@ -2,9 +2,6 @@ package ops
 
 import "github.com/cpnode/cpnode/store"
 
-// ClockLevel is the first feature level at which the state's clock can be set back.
-const ClockLevel = 3
-
 // SetClock sets the state's clock back to ClockMs. It does nothing unless the clock is ahead of that. No other entry can move the
 // clock backwards. Rows that were stamped while a majority of the clocks was wrong keep their times. Only nodes propose it. Its
 // response is a ClockSet.

@@ -2,9 +2,6 @@ package ops
 
 import "github.com/cpnode/cpnode/store"
 
-// EventsFeatureLevel is the first feature level at which the state has events.
-const EventsFeatureLevel = store.EventLevel
-
 // SetEventHistory sets how many events the state keeps for watchers. It copies the leader's configuration into the state, so that
 // all nodes drop the same events. Only nodes propose it. Its response is an EventHistory.
 type SetEventHistory struct{ Events uint64 }

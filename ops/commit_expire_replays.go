@@ -121,7 +121,7 @@ func (c *dropReplays) scanExpired(tx *store.ReadTx, nowMs int64, yield func(uint
 
 // hasWork reports whether a replay has expired. It also sets c.from for the entry.
 func (c *dropReplays) hasWork(tx *store.ReadTx, nowMs int64) (found bool, err error) {
-	if tx.Meta().FeatureLevel >= ClockLevel {
+	if rulesOf(tx).skipsFutureReplays() {
 		c.from, err = skipFutureReplays(tx, min(c.asOfMs, nowMs))
 	}
 	if err != nil {

@@ -2,8 +2,6 @@ package ops
 
 import (
 	"cmp"
-	"fmt"
-	"slices"
 
 	"github.com/cpnode/cpnode/store"
 )
@@ -127,28 +125,6 @@ func (r *CommitFileRequest) Begin(s Settings) Steps {
 	return &commitSteps{command: c}
 }
 
-// checkFeatureLevel rejects a request that uses a field which the cluster's feature level does not allow yet.
-func (r *CommitFileRequest) checkFeatureLevel(tx *store.ReadTx) error {
-	if err := needsLevel(tx, InlineLevel, "bytes", r.isInline()); err != nil {
-		return err
-	}
-	hasNumber := func(b CommitBatch) bool { return b.ChecksNumber || b.TransactionNumber != 0 }
-	return cmp.Or(
-		needsLevel(tx, InlineCompressionLevel, "compression", r.Compression != ""),
-		r.checkBatchField(tx, GroupsLevel, "begins_producer", func(b CommitBatch) bool { return b.BeginsProducer }),
-		r.checkBatchField(tx, TransactionsLevel, "transactional_id", func(b CommitBatch) bool { return b.TransactionalID != "" }),
-		r.checkBatchField(tx, TransactionNumberLevel, "checks_number", hasNumber))
-}
-
-// checkBatchField rejects the first batch for which uses returns true, if the cluster is below level.
-func (r *CommitFileRequest) checkBatchField(tx *store.ReadTx, level uint64, field string, uses func(CommitBatch) bool) error {
-	if tx.Meta().FeatureLevel >= level {
-		return nil
-	}
-	i := slices.IndexFunc(r.Batches, uses)
-	return needsLevel(tx, level, fmt.Sprintf("batches[%d].%s", i, field), i >= 0)
-}
-
 // commitSteps is the Steps of commit-file. It logs one entry, unless a read is enough to respond.
 type commitSteps struct {
 	command  commitFile
@@ -161,9 +137,6 @@ func (s *commitSteps) Next(tx *store.ReadTx, nowMs int64) (Command, error) {
 	if len(s.command.request.Batches) == 0 {
 		s.response = &CommitFileResponse{Batches: []CommittedBatch{}}
 		return nil, nil
-	}
-	if err := s.command.request.checkFeatureLevel(tx); err != nil {
-		return nil, err
 	}
 	result, err := s.command.precheck(tx, nowMs)
 	if err != nil {

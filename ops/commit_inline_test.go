@@ -56,12 +56,9 @@ func (n *node) refusesUnlogged(r ops.Request, says string) {
 }
 
 func TestRefusedBytesNeverEnterTheLog(t *testing.T) {
-	n := inlineNode(t, ops.InlineLevel-1, nil)
-	n.refusesUnlogged(small("a"), "bytes: requires feature level 6")
-	n.refusesUnlogged(gathers("g", 1), "gathers: requires feature level 6")
 	inlineNode(t, ops.InlineLevel, map[string]string{"diskless.latency": "bucket"}).refusesUnlogged(small("a"), "diskless.latency=bucket")
 
-	n = inlineNode(t, ops.InlineLevel, nil)
+	n := inlineNode(t, ops.InlineLevel, nil)
 	wrong := small("a")
 	wrong.Batches[0].ByteOffset = 1
 	n.refusesUnlogged(wrong, "batches[0].byte_offset")
@@ -182,7 +179,6 @@ func compressedCommit(key string, content []byte) *ops.CommitFileRequest {
 
 func TestCompressedCommitIsLoggedSmallAndReadWhole(t *testing.T) {
 	content := bytes.Repeat([]byte("hello"), 10_000)
-	inlineNode(t, ops.InlineCompressionLevel-1, nil).refusesUnlogged(compressedCommit("a", content), "compression: requires feature level 8")
 	n := inlineNode(t, ops.InlineCompressionLevel, nil)
 	n.settings.InlineBytes = 110_000
 	n.takes(compressedCommit("a", content), startMs)

@@ -260,7 +260,7 @@ func (part *commitPartition) skipsLostBatches(s *store.Producer, b *CommitBatch)
 
 // timeForDuplicates returns the timestamp to store with an accepted batch, which a later duplicate gets as its log append time.
 func (p *commitPlan) timeForDuplicates(tx *store.WriteTx, b *CommitBatch) int64 {
-	if b.TimestampType == store.TimestampTypeLogAppend && b.BatchMaxTimestamp == -1 && tx.Meta().FeatureLevel >= AppendTimeLevel {
+	if b.TimestampType == store.TimestampTypeLogAppend && b.BatchMaxTimestamp == -1 && rulesOf(&tx.ReadTx).repeatsAppendTimes() {
 		return p.nowMs
 	}
 	return b.BatchMaxTimestamp
@@ -346,8 +346,8 @@ func (p *commitPlan) canCoalesce(partIndex int, b *CommitBatch) bool {
 func (p *commitPlan) write(tx *store.WriteTx, content []byte) error {
 	id := tx.NextFileID()
 	var added store.NewBatches
-	// From ReclaimLevel on, the store tracks which batches lie in each object, in order to know its live bytes.
-	tracked := !p.cmd.request.isInline() && tx.Meta().FeatureLevel >= ReclaimLevel
+	// The store tracks which batches lie in each object, in order to know its live bytes.
+	tracked := !p.cmd.request.isInline() && rulesOf(&tx.ReadTx).tracksLiveBytes()
 	if tracked {
 		added.Places = make([]store.Place, 0, len(p.rows))
 	}
@@ -365,7 +365,7 @@ func (p *commitPlan) write(tx *store.WriteTx, content []byte) error {
 	if err := p.writeLogsAndProducers(tx); err != nil {
 		return err
 	}
-	digest, err := p.cmd.requestDigest(tx.Meta().FeatureLevel)
+	digest, err := p.cmd.requestDigest(rulesOf(&tx.ReadTx).hashesLargeCommitsQuickly())
 	if err != nil {
 		return err
 	}

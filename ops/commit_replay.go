@@ -12,15 +12,15 @@ import (
 
 // requestDigest returns a hash of the encoded request, which distinguishes a retry from a different request with the same object key.
 //
-// For a large inline commit, SHA-256 would be most of the cost of applying the entry. From BulkLevel on, such a commit uses XXH3,
+// For a large inline commit, SHA-256 would be most of the cost of applying the entry. With quick, such a commit uses XXH3,
 // which detects accidental differences but not deliberate collisions.
-func (c *commitFile) requestDigest(level uint64) (_ [digestSize]byte, err error) {
+func (c *commitFile) requestDigest(quick bool) (_ [digestSize]byte, err error) {
 	if c.logged == nil {
 		if c.logged, err = asLogged(&c.request); err != nil {
 			return [digestSize]byte{}, err
 		}
 	}
-	if level >= BulkLevel && len(c.request.Bytes) > bulkDigestBytes {
+	if quick && len(c.request.Bytes) > bulkDigestBytes {
 		return xxh3.Hash128(c.logged).Bytes(), nil
 	}
 	return digestOf(c.logged), nil
@@ -68,10 +68,10 @@ func (c *commitFile) replay(tx *store.ReadTx, f *store.File, nowMs int64) (any, 
 	if err != nil {
 		return nil, err
 	}
-	digest, err := c.requestDigest(tx.Meta().FeatureLevel)
+	digest, err := c.requestDigest(rulesOf(tx).hashesLargeCommitsQuickly())
 	// The feature level may have been raised since the original commit, so also try the hash of the lower levels.
 	if err == nil && digest != p.Digest {
-		digest, err = c.requestDigest(InlineLevel)
+		digest, err = c.requestDigest(false)
 	}
 	if err != nil {
 		return nil, err

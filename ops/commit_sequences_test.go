@@ -55,8 +55,6 @@ func TestBeginsProducer(t *testing.T) {
 	n := newNode(t, ops.DefaultSettings())
 	n.play(startMs, createA)
 	first := begins(sequenced(batch(0, 5), 7, 0, 40))
-	_, err := n.ask("commit-file", startMs, []byte(expand(commit("low", first).request)))
-	require.ErrorContains(t, err, "batches[0].begins_producer: requires feature level 4, the cluster is at 1; run cpnode cluster upgrade first")
 	n.level(ops.GroupsLevel)
 	for i, c := range []struct {
 		batch string

@@ -256,7 +256,7 @@ func (r *compactionRules) measureCleanable(c *store.BatchCursor, l *store.Log, t
 // compaction.
 func recordDirtySince(tx *store.ReadTx, k store.LogKey, l *store.Log) error {
 	state := l.Compaction()
-	if tx.Meta().FeatureLevel < CompactionLevel || state.DirtySince != 0 {
+	if !rulesOf(tx).compacts() || state.DirtySince != 0 {
 		return nil
 	}
 	if t, _, err := tx.Topic(k.Topic); err != nil || t.CompactedSince == 0 {

@@ -182,8 +182,6 @@ func TestWhichTopicsAreMarked(t *testing.T) {
 			require.Equal(t, tc.marked, c.begin().Pass != 0)
 		})
 	}
-	inlineNode(t, ops.CompactionLevel-1, nil).refusesUnlogged(&ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{TopicID: smallTopic, TopicName: "small", Compact: true}}},
-		"topics[0].compact: requires feature level 7")
 }
 
 func TestNoPassBeginsWhileCompactionIsDisabled(t *testing.T) {

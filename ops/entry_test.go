@@ -226,7 +226,7 @@ func TestEntriesDecodeToWhatWasEncoded(t *testing.T) {
 		e, err := Decode(data)
 		require.NoError(t, err, cmd.Op())
 		if c, ok := cmd.(*commitFile); ok { // the digest is the same before the log and behind it
-			_, err := c.requestDigest(FeatureLevel)
+			_, err := c.requestDigest(true)
 			require.NoError(t, err)
 		}
 		require.Equal(t, Entry{NowMs: 12345, Command: cmd}, e)

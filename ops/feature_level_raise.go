@@ -46,9 +46,19 @@ func (c *raiseFeatureLevel) decide(tx *store.ReadTx, _ int64) (decision[FeatureL
 	}
 	return decision[FeatureLevelRaised]{FeatureLevelRaised{From: present, To: c.level}, func(tx *store.WriteTx) error {
 		tx.SetFeatureLevel(c.level)
-		if SharesNames(present) && !SharesNames(c.level) {
+		if rules(present).sharesNames() && !rules(c.level).sharesNames() {
 			return tx.KeepSharedNames()
 		}
 		return nil
 	}}, nil
+}
+
+// RaiseRestoredState raises a restored or recovered state to PreviousFeatureLevel, unless the state has that level. No entry is
+// logged, so the state must not belong to a running cluster yet.
+func RaiseRestoredState(tx *store.WriteTx) (FeatureLevelRaised, error) {
+	raised, err := (&raiseFeatureLevel{level: PreviousFeatureLevel}).Apply(tx, tx.Meta().LastClockMs)
+	if err != nil {
+		return FeatureLevelRaised{}, err
+	}
+	return raised.(FeatureLevelRaised), nil
 }

@@ -1,9 +1,6 @@
 package ops
 
 import (
-	"fmt"
-	"slices"
-
 	"github.com/cpnode/cpnode/store"
 )
 
@@ -49,20 +46,13 @@ func (r *ClaimGroupsRequest) Validate(lim Limits) error {
 // Begin returns steps whose entries each hold at most s.ItemRows groups. They log nothing if all groups have a live coordinator.
 func (r *ClaimGroupsRequest) Begin(s Settings) Steps {
 	weigh := func(c *ClaimGroup) int64 { return 1 + textWeight(c.GroupID) }
-	steps := stepsForItems(r.Groups, s.ItemRows, weigh, func(results []*ClaimedGroup) any {
+	return stepsForItems(r.Groups, s.ItemRows, weigh, func(results []*ClaimedGroup) any {
 		response := &ClaimGroupsResponse{Groups: make([]ClaimedGroup, len(results))}
 		for i, a := range results {
 			response.Groups[i] = *a
 		}
 		return response
 	})
-	if i := slices.IndexFunc(r.Groups, func(c ClaimGroup) bool { return c.IfExists }); i >= 0 {
-		return gate(steps, GroupLifetimeLevel, fmt.Sprintf("groups[%d].if_exists", i))
-	}
-	if i := slices.IndexFunc(r.Groups, func(c ClaimGroup) bool { return c.Replaces != 0 }); i >= 0 {
-		return gate(steps, GroupHandoverLevel, fmt.Sprintf("groups[%d].replaces", i))
-	}
-	return steps
 }
 
 // decide keeps a live coordinator, whichever broker asks, unless the claim names the group epoch that it replaces. Otherwise it

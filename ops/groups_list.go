@@ -30,9 +30,6 @@ func (r *ListGroupsRequest) Validate(lim Limits) error {
 
 // Query reads the page with one forward scan. With a filter that matches few groups, it may scan all of them.
 func (r *ListGroupsRequest) Query(tx *store.ReadTx, lim Limits) (any, error) {
-	if err := needsLevel(tx, SharePinLevel, "type", r.Type != ""); err != nil {
-		return nil, err
-	}
 	response := &ListGroupsResponse{Groups: []GroupInfo{}}
 	rows := listRows(r.Limit, lim)
 	err := tx.Groups(r.After, func(id string, g *store.Group) (bool, error) {

@@ -69,7 +69,6 @@ func TestAStreamsGroupKeepsItsStateUntilAWriteHasAnother(t *testing.T) {
 		g := described.(*ops.DescribeGroupsResponse).Groups[0]
 		return []string{g.Type, string(g.State)}
 	}
-	require.ErrorContains(t, put(1, ops.StreamsGroupType, "topology"), "level 11")
 	n.level(ops.StreamsGroupsLevel)
 	require.NoError(t, put(1, ops.StreamsGroupType, "topology"))
 	require.NoError(t, put(2, ops.StreamsGroupType, ""))

@@ -77,17 +77,7 @@ func (r *PutGroupRequest) Validate(Limits) error {
 }
 
 // Begin returns steps that log one entry, or none if nothing would change.
-func (r *PutGroupRequest) Begin(Settings) Steps {
-	switch {
-	case r.Sequence == 0:
-		return stepsForRequest(r)
-	case r.Type == ShareGroupType:
-		return gate(stepsForRequest(r), ShareGroupsLevel, "type share")
-	case r.Type == StreamsGroupType:
-		return gate(stepsForRequest(r), StreamsGroupsLevel, "type streams")
-	}
-	return gate(stepsForRequest(r), ConsumerGroupsLevel, "sequence")
-}
+func (r *PutGroupRequest) Begin(Settings) Steps { return stepsForRequest(r) }
 
 // decide stores the group, unless the request is a retry of the last write, is stale, or would change nothing.
 func (r *PutGroupRequest) decide(tx *store.ReadTx, nowMs int64) (decision[*PutGroupResponse], error) {

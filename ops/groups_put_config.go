@@ -52,24 +52,7 @@ func (r *PutGroupConfigRequest) Validate(Limits) error {
 }
 
 // Begin returns steps that log one entry, or none if nothing would change.
-func (r *PutGroupConfigRequest) Begin(Settings) Steps {
-	for _, key := range deadLetterConfigKeys {
-		if _, set := r.Config[key]; set {
-			return gate(stepsForRequest(r), DeadLettersLevel, key)
-		}
-	}
-	for _, key := range streamsConfigKeys {
-		if _, set := r.Config[key]; set {
-			return gate(stepsForRequest(r), StreamsGroupsLevel, key)
-		}
-	}
-	for _, key := range shareConfigKeys {
-		if _, set := r.Config[key]; set {
-			return gate(stepsForRequest(r), ShareGroupsLevel, key)
-		}
-	}
-	return stepsForRequest(r)
-}
+func (r *PutGroupConfigRequest) Begin(Settings) Steps { return stepsForRequest(r) }
 
 // decide removes the unset keys, sets the given ones, and stores the config if that has changed it.
 func (r *PutGroupConfigRequest) decide(tx *store.ReadTx, _ int64) (decision[*PutGroupConfigResponse], error) {

@@ -93,8 +93,6 @@ func TestClaimReplacesOneEpoch(t *testing.T) {
 		return s
 	}
 	n := newNode(t, ops.DefaultSettings())
-	_, code := n.do("claim-groups", startMs, []byte(replacing("3", claims("g", 1, 1)).request))
-	require.Equal(t, ops.UnsupportedFeatureLevel, code)
 	n.level(ops.GroupHandoverLevel)
 	n.play(startMs, append(nodeBrokers(),
 		claims("g", 1, 1).claimed(1, 1, 3),
@@ -115,8 +113,6 @@ func TestClaimOnlyIfTheGroupExists(t *testing.T) {
 		return s
 	}
 	n := newNode(t, ops.DefaultSettings())
-	_, code := n.do("claim-groups", startMs, []byte(ifExists(claims("g", 1, 1)).request))
-	require.Equal(t, ops.UnsupportedFeatureLevel, code)
 	n.level(ops.GroupLifetimeLevel)
 	n.play(startMs, append(nodeBrokers(),
 		ifExists(claims("g", 1, 1)).logs(0).

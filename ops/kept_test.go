@@ -28,7 +28,6 @@ func TestNothingIsPrunedAboveAnOperatorsSeal(t *testing.T) {
 			prune(79, 0, blocked(0), 0), prune(99, 0, blocked(0), 0))...)
 		require.Equal(t, level == ops.TiersLevel, n.stands(0).Blocked)
 		if level < ops.TiersLevel {
-			now = n.play(now, step{"override-switch", expand(`{"topic_id": "@a", "partition": 0, "seal_offset": -1, "log_start_offset": 0, "log_end_offset": 0` + cleaned + `}`), "UNSUPPORTED_FEATURE_LEVEL", 0})
 			n.level(ops.TiersLevel) // who sealed is known from before
 		}
 		now = n.play(now, prune(79, 0, blocked(0), 0),

@@ -55,10 +55,6 @@ type deleteRecordsSteps struct {
 
 // Next skips the leading items that change nothing, and returns a command that starts with the first one that does.
 func (s *deleteRecordsSteps) Next(tx *store.ReadTx, _ int64) (Command, error) {
-	follows := slices.ContainsFunc(s.items, func(d DeleteRecords) bool { return d.FollowsSource })
-	if err := needsLevel(tx, MigrationLevel, "follows_source", follows); err != nil {
-		return nil, err
-	}
 	for len(s.items) > 0 {
 		d, err := decideDeleteRecords(tx, &s.items[0])
 		if err != nil {

@@ -93,12 +93,9 @@ type retentionSteps struct {
 
 // Next returns a command if the log's oldest batch has expired. Otherwise the partition needs no entry.
 func (s *retentionSteps) Next(tx *store.ReadTx, nowMs int64) (Command, error) {
-	if err := needsLevel(tx, RetentionLevel, "keep_at_least", s.command.keepAtLeast); err != nil {
-		return nil, err
-	}
 	// Measure ages by the proposer's clock. The state's clock does not go back by itself, so if a leader was once days ahead, it
 	// would make new records look old enough to delete.
-	if hasTierRules(tx) && s.clock.hasProposerMs {
+	if rulesOf(tx).checksTiers() && s.clock.hasProposerMs {
 		nowMs = s.clock.proposerMs
 	}
 	s.command.asOfMs = s.clock.asOf(nowMs)
@@ -202,7 +199,7 @@ func (c *retainLog) readLog(tx *store.ReadTx) (l store.Log, ok, skip bool, err e
 		return l, true, true, err
 	}
 	prefix, err := hasClassicPrefix(tx, c.log, &l)
-	return l, true, prefix || (hasTierRules(tx) && hasOlderRemoteRecords(&l)), err
+	return l, true, prefix || (rulesOf(tx).checksTiers() && hasOlderRemoteRecords(&l)), err
 }
 
 // hasExpiredBatch reports whether retention would remove the oldest batch of the log. It reads that batch only if the log's row
@@ -222,13 +219,13 @@ func (c *retainLog) hasExpiredBatch(tx *store.ReadTx, l *store.Log) (bool, error
 }
 
 // keptWhole returns how many of the oldest batches may be removed only once all of their records have expired. With keepAtLeast,
-// that applies to all batches. From InlineLevel on it always applies to merged ones: a batch that was gathered from inline
+// that applies to all batches. With keepsMergedBatchesWhole, it applies to merged ones: a batch that was gathered from inline
 // records may be larger than the size limit, and may end with records that nobody has read yet.
 func (c *retainLog) keptWhole(tx *store.ReadTx, l *store.Log) int64 {
 	if c.keepAtLeast {
 		return l.Batches()
 	}
-	if tx.Meta().FeatureLevel < InlineLevel {
+	if !rulesOf(tx).keepsMergedBatchesWhole() {
 		return 0
 	}
 	return l.Batches() - l.BatchesOfLevel(0)

@@ -60,5 +60,4 @@ func TestRetentionBelowItsLevel(t *testing.T) {
 			break
 		}
 	}
-	n.refusesUnlogged(&ops.EnforceRetentionRequest{KeepAtLeast: true, Requests: []ops.EnforceRetention{{}}}, "keep_at_least: requires feature level 7")
 }

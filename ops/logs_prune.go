@@ -158,7 +158,7 @@ func (c *pruneLog) decide(tx *store.ReadTx, holdOf func(*store.Log) (pruneHold, 
 	}
 	// Tiered storage cannot hold an offset that has not been assigned yet. Such a report must describe other records, so nothing
 	// may be pruned because of it.
-	if hasTierRules(tx) && c.highestRemote >= l.HighWatermark {
+	if rulesOf(tx).checksTiers() && c.highestRemote >= l.HighWatermark {
 		d.result.outOfRange = true
 		return d, nil
 	}
@@ -178,7 +178,7 @@ func (c *pruneLog) decide(tx *store.ReadTx, holdOf func(*store.Log) (pruneHold, 
 func (c *pruneLog) Apply(tx *store.WriteTx, nowMs int64) (any, error) {
 	d, err := c.decide(&tx.ReadTx, func(l *store.Log) (pruneHold, error) {
 		// Releases before TiersLevel apply the entry without checking for a hold, and all nodes must compute the same state.
-		if !hasTierRules(&tx.ReadTx) {
+		if !rulesOf(&tx.ReadTx).checksTiers() {
 			return pruneHold{}, nil
 		}
 		return pruneHoldOf(&tx.ReadTx, c.log, l, store.TierDoubt{})
@@ -220,7 +220,7 @@ func (c *pruneLog) advanceStart(tx *store.ReadTx, l *store.Log, first *store.Bat
 	advances := start > l.LogStartOffset
 	// If no remote log start offset has been reported, list-offsets returns the log start offset as the earliest one. Record the
 	// old value as the remote start before it advances. Otherwise consumers would skip the records that were just pruned.
-	setsRemoteStart := l.RemoteLogStartOffset == store.Absent && (advances || (hasTierRules(tx) && c.highestRemote >= 0))
+	setsRemoteStart := l.RemoteLogStartOffset == store.Absent && (advances || (rulesOf(tx).checksTiers() && c.highestRemote >= 0))
 	if setsRemoteStart {
 		l.RemoteLogStartOffset = l.LogStartOffset
 	}
@@ -234,7 +234,7 @@ func (c *pruneLog) advanceStart(tx *store.ReadTx, l *store.Log, first *store.Bat
 // without batches starts after the last offset in tiered storage, so that an empty switched log advances to its seal.
 func (c *pruneLog) newLogStart(tx *store.ReadTx, l *store.Log, first *store.Batch, hasFirst bool) int64 {
 	switch {
-	case hasFirst && hasTierRules(tx):
+	case hasFirst && rulesOf(tx).checksTiers():
 		// The offsets between highestRemote and the first batch may be classic records that are in neither tier yet, so the start
 		// must not pass them.
 		return min(first.BaseOffset, c.highestRemote+1)

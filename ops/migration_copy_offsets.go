@@ -75,15 +75,9 @@ func (r *CopyOffsetsRequest) Validate(lim Limits) error {
 
 // Begin returns steps whose entries each hold about s.ItemRows offsets. They log nothing if no offset changes. A group is never split.
 func (r *CopyOffsetsRequest) Begin(s Settings) Steps {
-	steps := stepsForItems(r.Groups, s.ItemRows, (*CopiedGroup).weight, func(results []GroupLocation) any {
+	return stepsForItems(r.Groups, s.ItemRows, (*CopiedGroup).weight, func(results []GroupLocation) any {
 		return &CopyOffsetsResponse{Groups: results}
 	})
-	for i := range r.Groups {
-		if r.Groups[i].ByPartition {
-			return gate(steps, GroupPartitionsLevel, fmt.Sprintf("groups[%d].by_partition", i))
-		}
-	}
-	return steps
 }
 
 // weight returns what the group counts in the budget of an entry.

@@ -79,7 +79,7 @@ func (r *CommitOffsetsRequest) Validate(lim Limits) error {
 // Begin returns steps whose entries each hold about s.ItemRows offsets, of one group or of several. Most requests take one entry.
 func (r *CommitOffsetsRequest) Begin(s Settings) Steps {
 	items, commitOf := splitCommits(r.Commits, s.ItemRows)
-	steps := gate(&sharedEntrySteps[OffsetCommit, *CommittedOffsets]{
+	return &sharedEntrySteps[OffsetCommit, *CommittedOffsets]{
 		items: items, budget: s.ItemRows, weigh: (*OffsetCommit).weight,
 		decide:  previewOffsetCommit,
 		command: func(items []OffsetCommit) Command { return &commitOffsets{items} },
@@ -101,13 +101,7 @@ func (r *CommitOffsetsRequest) Begin(s Settings) Steps {
 			}
 			return response
 		},
-	}, KafkaLevel, r.firstKafkaLevelField())
-	for i := range r.Commits {
-		if r.Commits[i].hasNumber() {
-			return gate(steps, TransactionNumberLevel, fmt.Sprintf("commits[%d].checks_number", i))
-		}
 	}
-	return steps
 }
 
 // isTransactional reports whether the commit uses any field of transactions.
@@ -117,21 +111,6 @@ func (c *OffsetCommit) isTransactional() bool {
 
 // hasNumber reports whether the commit uses the fields that name a transaction number.
 func (c *OffsetCommit) hasNumber() bool { return c.ChecksNumber || c.TransactionNumber != 0 }
-
-// firstKafkaLevelField returns the path of the first field or value that requires feature level 7, or "" if there is none.
-func (r *CommitOffsetsRequest) firstKafkaLevelField() string {
-	for i := range r.Commits {
-		if r.Commits[i].isTransactional() {
-			return fmt.Sprintf("commits[%d].transactional_id", i)
-		}
-		for j := range r.Commits[i].Offsets {
-			if r.Commits[i].Offsets[j].Offset < 0 {
-				return fmt.Sprintf("commits[%d].offsets[%d].offset below 0", i, j)
-			}
-		}
-	}
-	return ""
-}
 
 // splitCommits splits commits that are too large for one entry into parts that weigh about rows. commitOf[i] is the index of the
 // commit to which parts[i] belongs.

@@ -42,7 +42,7 @@ func (r *DeleteOffsetsRequest) Validate(lim Limits) error {
 func (r *DeleteOffsetsRequest) Begin(s Settings) Steps {
 	template := deleteOffsets{groupID: r.GroupID, epoch: r.GroupEpoch,
 		committedBefore: r.CommittedBefore, generation: r.Generation, sequence: r.Sequence}
-	steps := &sharedEntrySteps[LogRef, Code]{
+	return &sharedEntrySteps[LogRef, Code]{
 		items: r.Partitions, budget: s.ItemRows, weigh: weightOne[LogRef],
 		decide: template.decide,
 		command: func(items []LogRef) Command {
@@ -58,10 +58,6 @@ func (r *DeleteOffsetsRequest) Begin(s Settings) Steps {
 			return &DeleteOffsetsResponse{Error: results[i]}
 		},
 	}
-	if r.CommittedBefore != 0 {
-		return gate(steps, GroupLifetimeLevel, "committed_before")
-	}
-	return steps
 }
 
 // deleteOffsets is the log command of delete-offsets.

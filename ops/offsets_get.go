@@ -93,12 +93,6 @@ func (r *GetOffsetsRequest) Validate(lim Limits) error {
 // Query reads one row for each offset. It rejects a request for more than lim.AnswerRows offsets instead of truncating the
 // response, because a consumer would take a missing offset for one that was never committed.
 func (r *GetOffsetsRequest) Query(tx *store.ReadTx, lim Limits) (any, error) {
-	if err := needsLevel(tx, GroupLifetimeLevel, "trashed", r.Trashed); err != nil {
-		return nil, err
-	}
-	if err := needsLevel(tx, MigrationLevel, "locate", r.Locate); err != nil {
-		return nil, err
-	}
 	q := offsetsQuery{tx: tx, rowsLeft: lim.AnswerRows}
 	response := &GetOffsetsResponse{Groups: make([]GroupOffsets, len(r.Groups))}
 	for i := range r.Groups {

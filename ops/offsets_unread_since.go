@@ -7,7 +7,7 @@ import "github.com/cpnode/cpnode/store"
 
 // keepAppendedFrom stores the append time of the oldest record of first in into, which replaces the batches from first on.
 func keepAppendedFrom(tx *store.ReadTx, l *store.Log, first, into *store.Batch) (err error) {
-	if tx.Meta().FeatureLevel >= LagLevel {
+	if rulesOf(tx).boundsLag() {
 		into.AppendedFrom, err = tx.AppendedFrom(l, first)
 	}
 	return err
@@ -16,8 +16,8 @@ func keepAppendedFrom(tx *store.ReadTx, l *store.Log, first, into *store.Batch) 
 // putOffset stores a committed offset. It first fills in the derived fields that the feature level has: since when the next
 // record has been unread, and what is known about the source of a migration.
 func putOffset(tx *store.WriteTx, group uint64, k store.LogKey, row store.GroupOffset) error {
-	level := tx.Meta().FeatureLevel
-	if level < LagLevel {
+	level := rulesOf(&tx.ReadTx)
+	if !level.boundsLag() {
 		return tx.PutGroupOffset(group, k, row)
 	}
 	l, live, err := tx.LiveLog(k)
@@ -30,7 +30,7 @@ func putOffset(tx *store.WriteTx, group uint64, k store.LogKey, row store.GroupO
 			return err
 		}
 	}
-	if level >= GroupPartitionsLevel && !row.Copied() && !row.Source.Tracked {
+	if level.migratesGroupsByPartition() && !row.Copied() && !row.Source.Tracked {
 		if row.Source, err = trackCommit(&tx.ReadTx, group, k, &l, row.Offset); err != nil {
 			return err
 		}

@@ -96,7 +96,7 @@ func (p *partition) electUnclean(tx *store.ReadTx, r *store.Registration) (Code,
 	r.Leader = live[0]
 	// The new leader may reuse offsets that remote storage already lists with other records. This mark keeps the partition from
 	// being switched until an operator has cleaned those up.
-	r.TwoLineages = hasTierRules(tx)
+	r.TwoLineages = rulesOf(tx).checksTiers()
 	return None, nil
 }
 

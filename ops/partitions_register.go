@@ -60,9 +60,7 @@ func (r *RegisterPartitionsRequest) Validate(lim Limits) error {
 
 // Begin returns steps that log the request as one atomic entry.
 func (r *RegisterPartitionsRequest) Begin(s Settings) Steps {
-	steps := &singleEntrySteps[*RegisterPartitionsResponse]{command: &registerPartitions{*r, int64(s.Limits.Partitions)}}
-	level, setting := topicconfig.NeededLevel(r.Config)
-	return gate(steps, level, setting)
+	return &singleEntrySteps[*RegisterPartitionsResponse]{command: &registerPartitions{*r, int64(s.Limits.Partitions)}}
 }
 
 // registerPartitions is the log command of register-partitions.

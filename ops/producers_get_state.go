@@ -64,9 +64,6 @@ func (r *GetProducerStateRequest) Validate(lim Limits) error {
 
 // Query returns at most lim.AnswerRows entries over all partitions. It omits the rest without an error.
 func (r *GetProducerStateRequest) Query(tx *store.ReadTx, lim Limits) (any, error) {
-	if err := needsLevel(tx, ProducerFilterLevel, "producer_ids", len(r.ProducerIDs) > 0); err != nil {
-		return nil, err
-	}
 	left := lim.AnswerRows
 	results, err := mapItems(r.Requests, func(ref *LogRef) (ProducerStates, error) {
 		entries := []ProducerState{}

@@ -53,12 +53,7 @@ func (r *AlterQuotaRequest) Validate(Limits) error {
 }
 
 // Begin returns steps that log one entry, or none if nothing would change.
-func (r *AlterQuotaRequest) Begin(Settings) Steps {
-	if r.ControllerMutationRate != "" {
-		return gate(stepsForRequest(r), MutationQuotasLevel, "controller_mutation_rate")
-	}
-	return stepsForRequest(r)
-}
+func (r *AlterQuotaRequest) Begin(Settings) Steps { return stepsForRequest(r) }
 
 // decide stores the entity's new rates if they differ. The limit on quotas applies only to an entity that has none yet.
 func (r *AlterQuotaRequest) decide(tx *store.ReadTx, _ int64) (out decision[*AlterQuotaResponse], err error) {

@@ -42,8 +42,6 @@ func TestControllerMutationRate(t *testing.T) {
 		return code
 	}
 	stored := func() []ops.Quota { return n.takes(&ops.ListQuotasRequest{}, startMs).(*ops.ListQuotasResponse).Quotas }
-	n.level(ops.MutationQuotasLevel - 1)
-	require.Equal(t, ops.UnsupportedFeatureLevel, alter("5"))
 	n.level(ops.MutationQuotasLevel)
 	for _, rate := range []string{"0", "-2", "NaN", "Inf", "many"} {
 		require.Equal(t, ops.InvalidRequest, alter(rate), rate)

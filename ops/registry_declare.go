@@ -4,12 +4,8 @@ import "github.com/cpnode/cpnode/ops/policy"
 
 // This file has the vocabulary of the table in operations.go.
 
-const (
-	// firstLevel is the feature level of the operations that every release has.
-	firstLevel = 1
-	// switchLevel introduced the registration of brokers and partitions, and the switch to diskless.
-	switchLevel = 2
-)
+// baseLevel is the feature level of the operations that every served cluster has. A new operation requires FeatureLevel instead.
+const baseLevel = 12
 
 // diskUse says what a write does while a node's disk is almost full.
 type diskUse uint8

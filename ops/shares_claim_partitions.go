@@ -48,7 +48,7 @@ const claimWeight = 5
 // Begin returns steps whose entries each hold at most s.ItemRows/claimWeight partitions.
 func (r *ClaimSharePartitionsRequest) Begin(s Settings) Steps {
 	template := claimSharePartitions{brokerID: r.BrokerID, brokerEpoch: r.BrokerEpoch, pin: r.Pin}
-	steps := &sharedEntrySteps[ClaimSharePartition, *ClaimedSharePartition]{
+	return &sharedEntrySteps[ClaimSharePartition, *ClaimedSharePartition]{
 		items: r.Partitions, budget: s.ItemRows, decide: template.decide,
 		weigh: func(c *ClaimSharePartition) int64 { return claimWeight + textWeight(c.GroupID) },
 		command: func(items []ClaimSharePartition) Command {
@@ -62,10 +62,6 @@ func (r *ClaimSharePartitionsRequest) Begin(s Settings) Steps {
 			return response
 		},
 	}
-	if r.Pin {
-		return gate(steps, SharePinLevel, "pin")
-	}
-	return steps
 }
 
 // claimSharePartitions is the log command of claim-share-partitions.

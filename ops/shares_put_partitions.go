@@ -1,8 +1,6 @@
 package ops
 
 import (
-	"slices"
-
 	"github.com/cpnode/cpnode/store"
 )
 
@@ -43,22 +41,17 @@ func (r *PutSharePartitionsRequest) Validate(lim Limits) error {
 // Begin returns steps whose entries each weigh about s.ItemRows, and may hold partitions of several groups.
 func (r *PutSharePartitionsRequest) Begin(s Settings) Steps {
 	items := make([]sharePut, len(r.Partitions))
-	newField := ""
 	for i := range r.Partitions {
 		p := &r.Partitions[i]
-		if slices.ContainsFunc(p.Runs, func(run ShareRun) bool { return run.DeadLetter != 0 }) {
-			newField = "dead_letter"
-		}
 		runs, ok := packRuns(p.StartOffset, p.Runs)
 		items[i] = sharePut{p.SharePartition, p.HolderEpoch, p.LeaderEpoch, p.Sequence, p.StartOffset, runs}
 		if !ok {
 			items[i].StartOffset = -1 // makes decide reject this item, and only this one
 		}
 	}
-	steps := stepsForItems(items, s.ItemRows, (*sharePut).weight, func(results []SharePartitionResult) any {
+	return stepsForItems(items, s.ItemRows, (*sharePut).weight, func(results []SharePartitionResult) any {
 		return &PutSharePartitionsResponse{Partitions: results}
 	})
-	return gate(steps, DeadLettersLevel, newField)
 }
 
 // sharePut is a PutSharePartition as it is logged, with the runs (ranges of offsets with the same delivery state) in their compact

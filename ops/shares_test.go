@@ -101,28 +101,6 @@ func TestShareRowsGoOnlyWithTheirTopicOrGroup(t *testing.T) {
 	n.play(startMs, step{"delete-groups", `{"groups": [{"group_id": "g", "group_epoch": 3}]}`, `{"errors": ["NONE"]}`, 2})
 }
 
-func TestShareGroupsNeedTheirLevel(t *testing.T) {
-	n := claimedGroup(t)
-	config := &ops.PutGroupConfigRequest{GroupID: "g", Config: map[string]string{ops.ShareRenew: "false"}}
-	for _, r := range []ops.Request{sharers(1, 0), config} {
-		_, err := n.run(r, startMs)
-		require.True(t, ops.HasCode(err, ops.UnsupportedFeatureLevel), err)
-	}
-}
-
-func TestDeadLettersNeedTheirLevel(t *testing.T) {
-	n, _ := shareGroup(t, 1)
-	config := &ops.PutGroupConfigRequest{GroupID: "g", Config: map[string]string{ops.ShareDeadLetterTopic: "dlq.g"}}
-	put := &ops.PutSharePartitionsRequest{Partitions: []ops.PutSharePartition{{
-		SharePartition: ops.SharePartition{GroupID: "g", TopicID: sharedTopic},
-		Runs:           []ops.ShareRun{{DeliveryCount: 1, DeadLetter: ops.DeadLetterRejected}},
-	}}}
-	for _, r := range []ops.Request{config, put} {
-		_, err := n.run(r, startMs)
-		require.True(t, ops.HasCode(err, ops.UnsupportedFeatureLevel), err)
-	}
-}
-
 func TestShareClientIDsAreBounded(t *testing.T) {
 	require.Equal(t, "a\uFFFD", ops.ShareClientID("a\xff"))
 	require.Equal(t, "a"+strings.Repeat("é", 127), ops.ShareClientID("a"+strings.Repeat("é", 200)))
@@ -156,8 +134,6 @@ func TestPinKeepsOtherBrokersOutWhileItsHolderIsInService(t *testing.T) {
 	stored := func() ops.SharePartitionState {
 		return ask[ops.GetSharePartitionsResponse](n, &ops.GetSharePartitionsRequest{Partitions: []ops.SharePartition{row}}).Partitions[0]
 	}
-	_, err := n.run(request(first, true), startMs)
-	require.True(t, ops.HasCode(err, ops.UnsupportedFeatureLevel))
 
 	n.level(ops.SharePinLevel)
 	registered := ask[ops.RegisterNodeBrokerResponse](n,
@@ -181,8 +157,6 @@ func TestPinKeepsOtherBrokersOutWhileItsHolderIsInService(t *testing.T) {
 
 func TestGroupsAreListedByType(t *testing.T) {
 	n, _ := shareGroup(t, 1)
-	_, err := n.run(&ops.ListGroupsRequest{BrokerID: -1, Limit: 10, Type: ops.ShareGroupType}, startMs)
-	require.True(t, ops.HasCode(err, ops.UnsupportedFeatureLevel))
 	n.level(ops.SharePinLevel)
 	for kind, want := range map[string]int{ops.ShareGroupType: 1, ops.ConsumerGroupType: 0} {
 		require.Len(t, ask[ops.ListGroupsResponse](n, &ops.ListGroupsRequest{BrokerID: -1, Limit: 10, Type: kind}).Groups, want, kind)

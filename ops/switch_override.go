@@ -62,10 +62,10 @@ func (r *OverrideSwitchRequest) Begin(s Settings) Steps {
 	steps := stepsForRequest(r)
 	steps.guard = func(tx *store.ReadTx) error {
 		// The leader is about to record a rollback (DoubtTiers), which would invalidate a confirmation that is logged before it.
-		if r.RemoteCleaned && hasTierRules(tx) && s.TierDoubt.Index > tx.Meta().Doubt.Index {
+		if r.RemoteCleaned && s.TierDoubt.Index > tx.Meta().Doubt.Index {
 			return Errorf(NoLeader, "the leader has not recorded the state rollback yet; try again shortly")
 		}
-		return needsLevel(tx, TiersLevel, "remote_cleaned", r.RemoteCleaned)
+		return nil
 	}
 	return steps
 }

@@ -26,12 +26,7 @@ func (r *AlterTableRequest) Validate(Limits) error {
 }
 
 // Begin returns steps that log one entry, or none if nothing would change.
-func (r *AlterTableRequest) Begin(Settings) Steps {
-	if r.ForgetGlue {
-		return gate(stepsForRequest(r), TableGlueLevel, "forget_glue")
-	}
-	return stepsForRequest(r)
-}
+func (r *AlterTableRequest) Begin(Settings) Steps { return stepsForRequest(r) }
 
 func (r *AlterTableRequest) decide(tx *store.ReadTx, _ int64) (tableDecision, error) {
 	t, exists, err := tx.Table(r.TableID)

@@ -59,19 +59,7 @@ func (r *CommitTableRequest) Validate(lim Limits) error {
 }
 
 // Begin returns steps that log one entry, or none if the commit is rejected.
-func (r *CommitTableRequest) Begin(Settings) Steps {
-	switch {
-	case r.Missed.Rows != 0 || r.Missed.Fields != nil: // an empty list is logged too
-		return gate(stepsForRequest(r), TableMissesLevel, "missed")
-	case r.Rewritten != 0:
-		return gate(stepsForRequest(r), TableRewritesLevel, "rewritten")
-	case r.Erased != 0:
-		return gate(stepsForRequest(r), TableErasuresLevel, "erased")
-	case r.Totals.Keyless != 0 || r.Totals.Erased != 0:
-		return gate(stepsForRequest(r), TableErasuresLevel, "totals")
-	}
-	return stepsForRequest(r)
-}
+func (r *CommitTableRequest) Begin(Settings) Steps { return stepsForRequest(r) }
 
 // withoutAgeChecks rejects a commit that drops rows because of their age.
 func (r *CommitTableRequest) withoutAgeChecks(*Settings) Write {

@@ -167,7 +167,7 @@ func (r *DescribeTableRequest) Query(tx *store.ReadTx, _ Limits) (any, error) {
 	if err != nil {
 		return response, err
 	}
-	explainsGaps := tx.Meta().FeatureLevel >= TableColumnTypesLevel && topicconfig.TableMode.Of(t.Config) == topicconfig.ModeUpsert
+	explainsGaps := rulesOf(tx).explainsTableGaps() && topicconfig.TableMode.Of(t.Config) == topicconfig.ModeUpsert
 	if explainsGaps && t.Version == 0 {
 		response.CreatedAt = t.CreatedAt
 	}

@@ -14,12 +14,7 @@ type ReportTableRequest struct {
 func (*ReportTableRequest) Validate(Limits) error { return nil }
 
 // Begin returns steps that log one entry, or none if nothing would change.
-func (r *ReportTableRequest) Begin(Settings) Steps {
-	if r.IsSplit {
-		return gate(stepsForRequest(r), TableRewritesLevel, "is_split")
-	}
-	return stepsForRequest(r)
-}
+func (r *ReportTableRequest) Begin(Settings) Steps { return stepsForRequest(r) }
 
 func (r *ReportTableRequest) decide(tx *store.ReadTx, _ int64) (tableDecision, error) {
 	t, exists, err := tx.Table(r.TableID)

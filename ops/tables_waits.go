@@ -64,7 +64,7 @@ func noteCompactedAhead(tx *store.WriteTx, k store.LogKey, end int64) error {
 // keepTablePendingSince stores the append time of the first record that the partition's table lacks, if the batch into is about to
 // merge that record with earlier records. Otherwise the table's lag would count from the first record of the merged batch.
 func keepTablePendingSince(tx *store.WriteTx, k store.LogKey, l *store.Log, into *store.Batch) error {
-	if tx.Meta().FeatureLevel < TableColumnTypesLevel {
+	if !rulesOf(&tx.ReadTx).keepsTablePendingTimes() {
 		return nil
 	}
 	id, exists, err := tx.TableOfTopic(k.Topic)

@@ -7,9 +7,6 @@ import "github.com/cpnode/cpnode/store"
 // must hold anyway: no report removes records that exist nowhere else, and none makes list-offsets return an earliest offset that
 // no tier has.
 
-// hasTierRules reports whether the cluster's feature level enables the rules in this file.
-func hasTierRules(tx *store.ReadTx) bool { return tx.Meta().FeatureLevel >= TiersLevel }
-
 // tieredLog returns the row of a live log, without a remote log start offset that is impossible: see dropInvalidRemoteStart.
 func tieredLog(tx *store.ReadTx, key store.LogKey) (store.Log, bool, error) {
 	l, ok, err := tx.LiveLog(key)
@@ -20,7 +17,7 @@ func tieredLog(tx *store.ReadTx, key store.LogKey) (store.Log, bool, error) {
 // dropInvalidRemoteStart clears the remote log start offset in l if it is above the high watermark. Lower feature levels accepted
 // any value, and since the offset only increases, such a one would hide all records for ever.
 func dropInvalidRemoteStart(tx *store.ReadTx, l *store.Log) {
-	if hasTierRules(tx) && l.RemoteLogStartOffset > l.HighWatermark {
+	if rulesOf(tx).checksTiers() && l.RemoteLogStartOffset > l.HighWatermark {
 		l.RemoteLogStartOffset = store.Absent
 	}
 }
@@ -28,7 +25,7 @@ func dropInvalidRemoteStart(tx *store.ReadTx, l *store.Log) {
 // advanceRemoteStart raises a known remote log start offset in l to offset. Callers use it when the records below offset are
 // deleted in every tier.
 func advanceRemoteStart(tx *store.ReadTx, l *store.Log, offset int64) {
-	if hasTierRules(tx) && l.RemoteLogStartOffset != store.Absent {
+	if rulesOf(tx).checksTiers() && l.RemoteLogStartOffset != store.Absent {
 		l.RemoteLogStartOffset = max(l.RemoteLogStartOffset, offset)
 	}
 }
@@ -47,7 +44,7 @@ func remoteStartsEarlier(remote, logStart, disklessStart int64) bool {
 // hasClassicPrefix reports whether a switched log starts below its seal, the first diskless offset, although no remote log start
 // offset has been reported. Expiring a diskless batch would move the log start offset past that prefix, and so delete it unchecked.
 func hasClassicPrefix(tx *store.ReadTx, key store.LogKey, l *store.Log) (bool, error) {
-	if tx.Meta().FeatureLevel < RetentionLevel || l.RemoteLogStartOffset != store.Absent || l.LogStartOffset >= l.DisklessStartOffset {
+	if !rulesOf(tx).protectsClassicPrefixes() || l.RemoteLogStartOffset != store.Absent || l.LogStartOffset >= l.DisklessStartOffset {
 		return false, nil
 	}
 	r, registered, err := tx.Registration(key)
@@ -98,7 +95,7 @@ func sealedByOperator(r *store.Registration) bool {
 
 // isPruneBlocked reports whether pruning of a log waits for an operator, as responses show it. It is always false below TiersLevel.
 func isPruneBlocked(tx *store.ReadTx, key store.LogKey) (bool, error) {
-	if !hasTierRules(tx) {
+	if !rulesOf(tx).checksTiers() {
 		return false, nil
 	}
 	l, ok, err := tx.LiveLog(key)

@@ -41,7 +41,7 @@ func (r *AdvanceLogStart) decide(tx *store.ReadTx, _ int64) (decision[CrossTierL
 		return decision[CrossTierLogStart]{}, err
 	}
 	offset := r.RemoteLogStartOffset
-	if ok && hasTierRules(tx) {
+	if ok && rulesOf(tx).checksTiers() {
 		if offset > l.HighWatermark {
 			return decision[CrossTierLogStart]{result: CrossTierLogStart{r.TopicID, r.Partition, OffsetOutOfRange, -1}}, nil
 		}

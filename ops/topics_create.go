@@ -100,7 +100,7 @@ func (r *CreateTopicsRequest) Validate(lim Limits) error {
 
 // Begin returns steps that log one entry for each topic, so that each topic is created atomically.
 func (r *CreateTopicsRequest) Begin(s Settings) Steps {
-	steps := gate(&perItemSteps[CreateTopic, CreatedTopic]{
+	return &perItemSteps[CreateTopic, CreatedTopic]{
 		items: r.Topics,
 		begin: func(t *CreateTopic) Steps {
 			command := &createTopic{topic: *t, maxPartitions: int64(s.Limits.Partitions)}
@@ -123,58 +123,17 @@ func (r *CreateTopicsRequest) Begin(s Settings) Steps {
 				if err != nil {
 					return err
 				}
-				level := tx.Meta().FeatureLevel
 				if !t.isCopy() && !t.createsOffsetsFeed(tx) {
-					command.defaults = s.NewTopics.ConfigAt(level)
+					command.defaults = s.NewTopics.configUnder(rulesOf(tx))
 				}
 				hasCompactPolicy := HasCleanupPolicy(WithDefaults(t.Config, command.defaults), topicconfig.PolicyCompact)
 				wantsCompaction := t.Compact || hasCompactPolicy || inheritsCompaction || t.createsOffsetsFeed(tx)
-				command.marks = s.Compaction && level >= CompactionLevel && wantsCompaction
+				command.marks = s.Compaction && rulesOf(tx).compacts() && wantsCompaction
 				return nil
 			}}
 		},
 		respond: func(results []CreatedTopic) any { return &CreateTopicsResponse{Topics: results} },
-	}, KafkaLevel, r.firstKafkaLevelField())
-	steps = r.gateConfigs(steps)
-	if i := slices.IndexFunc(r.Topics, func(t CreateTopic) bool { return len(t.Replicas) > 0 }); i >= 0 {
-		steps = gate(steps, ReplicaListsLevel, fmt.Sprintf("topics[%d].replicas", i))
 	}
-	if i := slices.IndexFunc(r.Topics, func(t CreateTopic) bool { return len(t.SourceDefaults) > 0 }); i >= 0 {
-		return gate(steps, SourceDefaultsLevel, fmt.Sprintf("topics[%d].source_defaults", i))
-	}
-	if i := slices.IndexFunc(r.Topics, CreateTopic.isCopy); i >= 0 {
-		return gate(steps, MigrationLevel, fmt.Sprintf("topics[%d].source_cluster_id", i))
-	}
-	if i := slices.IndexFunc(r.Topics, func(t CreateTopic) bool { return t.ReplicationFactor != 0 }); i >= 0 {
-		return gate(steps, ReplicationFactorLevel, fmt.Sprintf("topics[%d].replication_factor", i))
-	}
-	return steps
-}
-
-// gateConfigs makes steps reject the request below the highest feature level that any of its configs requires.
-func (r *CreateTopicsRequest) gateConfigs(steps Steps) Steps {
-	var highest uint64
-	var field string
-	for i := range r.Topics {
-		if needed, setting := topicconfig.NeededLevel(r.Topics[i].Config); needed > highest {
-			highest = needed
-			field = fmt.Sprintf("topics[%d].%s", i, setting)
-		}
-	}
-	return gate(steps, highest, field)
-}
-
-// firstKafkaLevelField returns the path of the first field that requires KafkaLevel, or "" if there is none.
-func (r *CreateTopicsRequest) firstKafkaLevelField() string {
-	for i := range r.Topics {
-		if len(r.Topics[i].Unset) > 0 {
-			return fmt.Sprintf("topics[%d].unset", i)
-		}
-		if r.Topics[i].Compact {
-			return fmt.Sprintf("topics[%d].compact", i)
-		}
-	}
-	return ""
 }
 
 // createTopic is the log command of create-topics.
@@ -224,7 +183,7 @@ func (c *createTopic) decide(tx *store.ReadTx, nowMs int64) (decision[CreatedTop
 	if rejection != nil {
 		return c.reject(rejection), nil
 	}
-	configured, rejection := adjusted.configure(&t, known, tx.Meta().FeatureLevel, nowMs)
+	configured, rejection := adjusted.configure(&t, known, rulesOf(tx), nowMs)
 	if rejection != nil {
 		return c.reject(rejection), nil
 	}
@@ -262,7 +221,7 @@ func (c *createTopic) reject(reason *Error) decision[CreatedTopic] {
 
 // configure applies the requested config to t, and reports whether that changed it. It also marks t for compaction if its
 // cleanup.policy gains compact, or if the request asks for that explicitly.
-func (c *createTopic) configure(t *store.Topic, known bool, level uint64, nowMs int64) (changed bool, rejection *Error) {
+func (c *createTopic) configure(t *store.Topic, known bool, level rules, nowMs int64) (changed bool, rejection *Error) {
 	given := c.topic.Config
 	unset := c.topic.Unset
 	inherited := t.Inherited
@@ -274,7 +233,7 @@ func (c *createTopic) configure(t *store.Topic, known bool, level uint64, nowMs 
 	case known && len(t.Defaults) > 0:
 		// The topic tracks which of its keys are inherited from defaults, and that must be kept up to date.
 		given, unset = updateInherited(t, &c.topic, c.defaults)
-	case !known && level >= InheritedConfigLevel && len(topicconfig.ApplicableDefaults(given, c.defaults)) > 0:
+	case !known && level.remembersInheritedConfigs() && len(topicconfig.ApplicableDefaults(given, c.defaults)) > 0:
 		t.Inherited = InheritedKeys(given, c.defaults)
 		t.Defaults = topicconfig.ApplicableDefaults(given, c.defaults)
 		given = WithDefaults(given, c.defaults)
@@ -287,7 +246,7 @@ func (c *createTopic) configure(t *store.Topic, known bool, level uint64, nowMs 
 	changed = changed || defaultsChange || !slices.Equal(inherited, t.Inherited)
 	changes := func(key topicconfig.Typed[int64]) bool { return config[key.Name] != t.Config[key.Name] }
 	lagsChange := changes(topicconfig.MinCompactionLagMs) || changes(topicconfig.MaxCompactionLagMs)
-	if lagsChange && level >= CompactionLevel {
+	if lagsChange && level.compacts() {
 		if rejection := CheckCompactionLags(config); rejection != nil {
 			return false, rejection
 		}

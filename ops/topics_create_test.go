@@ -49,18 +49,9 @@ func TestConfigKeysAreUnset(t *testing.T) {
 		return step{"create-topics", `{"topics": [{"topic_id": "@a", "topic_name": "a", "num_partitions": 1, ` + fields + `}]}`, want, entries}
 	}
 	n := newNode(t, ops.DefaultSettings())
-	n.level(ops.KafkaLevel - 1)
-	now := n.play(startMs,
-		change(`"config": {"retention.ms": "5", "segment.ms": "7"}, "unset": []`, "", 1),
-		change(`"unset": ["retention.ms"]`, "UNSUPPORTED_FEATURE_LEVEL", 0),
-		change(`"config": {"cleanup.policy": ""}`, "UNSUPPORTED_FEATURE_LEVEL", 0),
-		change(`"config": {"remote.copy.lag.ms": "1"}`, "UNSUPPORTED_FEATURE_LEVEL", 0),
-		change(`"config": {"diskless.latency": "low"}`, "UNSUPPORTED_FEATURE_LEVEL", 0),
-		step{"commit-offsets", `{"commits": [{"group_id": "g", "group_epoch": 1, "sequence": 1, "offsets": [{"topic_id": "@a", "partition": 0, "offset": -2}]}]}`,
-			"UNSUPPORTED_FEATURE_LEVEL", 0},
-	)
 	n.level(ops.KafkaLevel)
-	n.play(now,
+	n.play(startMs,
+		change(`"config": {"retention.ms": "5", "segment.ms": "7"}, "unset": []`, "", 1),
 		change(`"config": {"cleanup.policy": ""}, "unset": ["retention.ms"]`, "", 1),
 		change(`"unset": ["retention.ms"]`, "", 0),
 		change(`"unset": ["retention.hours"]`, "INVALID_REQUEST", 0),

@@ -19,12 +19,15 @@ type TopicDefaults struct {
 }
 
 // Config returns the defaults as topic configs, or nil if there are none.
-func (d TopicDefaults) Config() map[string]string { return d.ConfigAt(FeatureLevel) }
+func (d TopicDefaults) Config() map[string]string { return d.configUnder(FeatureLevel) }
 
-// ConfigAt returns the defaults that apply at a feature level, or nil if there are none.
-func (d TopicDefaults) ConfigAt(level uint64) map[string]string {
+// ConfigAt is TEMPORARY.
+func (d TopicDefaults) ConfigAt(level uint64) map[string]string { return d.configUnder(rules(level)) }
+
+// configUnder returns the defaults that apply at a feature level, or nil if there are none.
+func (d TopicDefaults) configUnder(level rules) map[string]string {
 	config := map[string]string{}
-	if level >= TopicConfigDefaultsLevel {
+	if level.hasConfigDefaults() {
 		config = topicconfig.ParseDefaults(d.Configs)
 	}
 	if d.RetentionMs > 0 {
@@ -33,7 +36,7 @@ func (d TopicDefaults) ConfigAt(level uint64) map[string]string {
 	if d.RetentionBytes > 0 {
 		config[topicconfig.RetentionBytes.Name] = strconv.FormatInt(d.RetentionBytes, 10)
 	}
-	if len(config) == 0 || level < TopicDefaultsLevel {
+	if len(config) == 0 || !level.hasRetentionDefaults() {
 		return nil
 	}
 	return config

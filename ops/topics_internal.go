@@ -23,12 +23,12 @@ const OffsetsFeedUploader = -2
 
 // createsOffsetsFeed reports whether t becomes the offsets feed if it is a new topic.
 func (t CreateTopic) createsOffsetsFeed(tx *store.ReadTx) bool {
-	return t.TopicName == topicname.Offsets && tx.Meta().FeatureLevel >= OffsetsFeedLevel
+	return t.TopicName == topicname.Offsets && rulesOf(tx).hasOffsetsFeed()
 }
 
 // isInternalName reports whether an ordinary topic can no longer get that name.
 func isInternalName(tx *store.ReadTx, name string) bool {
-	return (name == topicname.Offsets || topicname.IsReserved(name)) && tx.Meta().FeatureLevel >= OffsetsFeedLevel
+	return (name == topicname.Offsets || topicname.IsReserved(name)) && rulesOf(tx).hasOffsetsFeed()
 }
 
 func reservedName(name string) *Error {
@@ -77,7 +77,7 @@ func checkRenaming(tx *store.ReadTx, t *store.Topic, name string) *Error {
 // closedTopic returns the id of the offsets feed, unless there is none or the commit is the feed's own. It is then zero. Brokers reject
 // records for the feed themselves, but those of earlier releases take it for an ordinary topic.
 func (r *CommitFileRequest) closedTopic(tx *store.ReadTx) (store.TopicID, error) {
-	if tx.Meta().FeatureLevel < OffsetsFeedLevel || r.UploaderBrokerID == OffsetsFeedUploader {
+	if !rulesOf(tx).hasOffsetsFeed() || r.UploaderBrokerID == OffsetsFeedUploader {
 		return store.TopicID{}, nil
 	}
 	id, exists, err := tx.TopicByName(topicname.Offsets)

@@ -28,10 +28,6 @@ func TestReplicaListsAreMergedIntoTheTopic(t *testing.T) {
 		}))
 		return row
 	}
-	n.level(ops.ReplicaListsLevel - 1)
-	_, err := n.run(request(2, list(0, 1)), startMs)
-	require.True(t, ops.HasCode(err, ops.UnsupportedFeatureLevel), err)
-
 	n.level(ops.ReplicaListsLevel)
 	require.Equal(t, []store.ReplicaList{list(1, 5, 4)}, put(2, list(1, 5, 4)).Replicas)
 	require.Equal(t, []store.ReplicaList{list(0, 6), list(1, 5, 4), list(2, 7)}, put(3, list(0, 6), list(2, 7)).Replicas)

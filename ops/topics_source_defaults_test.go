@@ -27,7 +27,6 @@ func TestACopyInheritsTheDefaultsOfItsSource(t *testing.T) {
 		return err
 	}
 	n.level(ops.SourceDefaultsLevel - 1)
-	require.True(t, ops.HasCode(follow(nil, config{age: "30"}), ops.UnsupportedFeatureLevel))
 	require.NoError(t, follow(config{age: "30"}, config{}))
 
 	n.level(ops.SourceDefaultsLevel)

@@ -33,7 +33,7 @@ func (r *TrashTopicsRequest) Validate(lim Limits) error {
 // Begin returns steps that log one entry for each topic that changes. The request is rejected if a migration protects one of the
 // topics.
 func (r *TrashTopicsRequest) Begin(s Settings) Steps {
-	steps := &perItemSteps[store.TopicID, TrashedTopic]{
+	return &perItemSteps[store.TopicID, TrashedTopic]{
 		items: r.TopicIDs,
 		guard: rejectMigrating,
 		begin: func(id *store.TopicID) Steps {
@@ -45,10 +45,6 @@ func (r *TrashTopicsRequest) Begin(s Settings) Steps {
 		},
 		respond: func(results []TrashedTopic) any { return &TrashTopicsResponse{Topics: results} },
 	}
-	if r.Pruned {
-		return gate(steps, PrunedTopicsLevel, "pruned")
-	}
-	return steps
 }
 
 // trashTopic is the log command of trash-topics. It soft-deletes one topic, restorably if possible. topics_delete.go lists the
@@ -103,11 +99,6 @@ type dryRunTrash struct{ *trashTopic }
 
 // decide returns the result of the real command, without its write.
 func (c dryRunTrash) decide(tx *store.ReadTx, nowMs int64) (decision[TrashedTopic], error) {
-	// The proposer checks the feature level only for commands that it logs, so a dry run must do that itself.
-	if level := tx.Meta().FeatureLevel; level < UndeleteLevel {
-		return decision[TrashedTopic]{}, Errorf(UnsupportedFeatureLevel,
-			"%s requires feature level %d, the cluster is at %d", c.Op(), UndeleteLevel, level)
-	}
 	d, err := c.trashTopic.decide(tx, nowMs)
 	return decision[TrashedTopic]{result: d.result}, err
 }

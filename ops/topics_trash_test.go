@@ -93,8 +93,6 @@ func TestFinalDeletions(t *testing.T) {
 	n := withTopicA(t)
 	n.settings.UndeleteWindowMs = 0
 	n.play(trashedMs, trash("", `"logs_deleted": 2`, 1), tooLateForA, all)
-	n.level(ops.UndeleteLevel - 1)
-	n.play(trashedMs, step{"trash-topics", `{"topic_ids": ["@a"], "dry_run": true}`, "UNSUPPORTED_FEATURE_LEVEL", 0})
 }
 
 // What was deleted for good needs no clock, and goes meanwhile.

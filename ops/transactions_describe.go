@@ -51,9 +51,6 @@ func (r *DescribeTransactionsRequest) Validate(lim Limits) (err error) {
 
 // Query describes each id. It rejects a request that would list more than lim.AnswerRows partitions in total.
 func (r *DescribeTransactionsRequest) Query(tx *store.ReadTx, lim Limits) (any, error) {
-	if err := needsLevel(tx, TransactionNumberLevel, "brief", r.Brief); err != nil {
-		return nil, err
-	}
 	left := int64(lim.AnswerRows)
 	results, err := mapItems(r.TransactionalIDs, func(id *string) (d DescribedTransaction, _ error) {
 		t, ok, err := tx.Transaction(*id)

@@ -70,22 +70,6 @@ func (n *node) readCommitted(partition int32, from int64) ops.FoundBatches {
 		{TopicID: smallTopic, Partition: partition, StartingOffset: from, MaxPartitionFetchBytes: math.MaxInt32}}}, startMs).(*ops.FindBatchesResponse).Responses[0]
 }
 
-func TestTransactionsNeedTheirLevel(t *testing.T) {
-	n := inlineNode(t, ops.TransactionsLevel-1, nil)
-	n.refusesUnlogged((&transactor{node: n, id: "t"}).commit(0), "batches[0].transactional_id: requires feature level 7")
-	n.refusesUnlogged(&ops.CommitOffsetsRequest{Commits: []ops.OffsetCommit{{TransactionalID: "t"}}}, "commits[0].transactional_id: requires feature level 7")
-}
-
-func TestTransactionNumbersNeedTheirLevel(t *testing.T) {
-	n := inlineNode(t, ops.TransactionNumberLevel-1, nil)
-	commit := (&transactor{node: n, id: "t"}).commit(0)
-	commit.Batches[0].ChecksNumber = true
-	n.refusesUnlogged(commit, "batches[0].checks_number: requires feature level 8")
-	offsets := &ops.CommitOffsetsRequest{Commits: []ops.OffsetCommit{{TransactionalID: "t", TransactionNumber: 1}}}
-	n.refusesUnlogged(offsets, "commits[0].checks_number: requires feature level 8")
-	n.refusesUnlogged(&ops.DescribeTransactionsRequest{TransactionalIDs: []string{"t"}, Brief: true}, "brief: requires feature level 8")
-}
-
 func TestInvalidTransactionalRequests(t *testing.T) {
 	n := transactionalNode(t, ops.DefaultSettings(), 1)
 	for _, id := range []string{"", "\xff", strings.Repeat("x", 1025)} {

@@ -33,9 +33,6 @@ const (
 const (
 	// DefaultEventHistory is how many events are retained until SetEventHistory changes it.
 	DefaultEventHistory = 100_000
-	// EventLevel is the feature level from which events are recorded. Entries below it record none, so that replaying
-	// an old log yields the same state as it always did.
-	EventLevel = 2
 	// maxEventsTrimmed is how many old events one entry may remove. It is above one so that a shortened history reaches
 	// its new length, and small so that no entry takes long.
 	maxEventsTrimmed = 16
@@ -88,7 +85,7 @@ func (tx *WriteTx) SetApplied(index, term uint64) error {
 	tx.changedRows = refs[:0]
 	tx.meta.AppliedIndex = index
 	tx.meta.AppliedTerm = term
-	if len(refs) == 0 || tx.meta.FeatureLevel < EventLevel {
+	if len(refs) == 0 || tx.meta.FeatureLevel < eventLevel {
 		return nil
 	}
 	// Sorting and compacting lists each row once. The sort is stable so that the first reference to a row wins: AmendLastEntry

@@ -11,7 +11,7 @@ import (
 // eventStore is a state at the level that has events.
 func eventStore(t *testing.T) *Store {
 	s := openTest(t)
-	update(t, s, func(tx *WriteTx) { tx.SetFeatureLevel(EventLevel) })
+	update(t, s, func(tx *WriteTx) { tx.SetFeatureLevel(eventLevel) })
 	return s
 }
 
@@ -79,7 +79,7 @@ func TestEventsBelowTheirLevel(t *testing.T) {
 	put := func(tx *WriteTx) { require.NoError(t, tx.PutTopic(TopicID{1}, Topic{Name: "a"})) }
 	entry(t, s, 3, put)
 	require.Empty(t, eventsAfter(t, s, 0))
-	entry(t, s, 4, func(tx *WriteTx) { tx.SetFeatureLevel(EventLevel) })
+	entry(t, s, 4, func(tx *WriteTx) { tx.SetFeatureLevel(eventLevel) })
 	entry(t, s, 5, put)
 	require.Equal(t, []uint64{5}, indexes(eventsAfter(t, s, 0)))
 	view(t, s, func(tx *ReadTx) { require.EqualValues(t, 3, tx.Meta().EventsFrom) })
@@ -172,7 +172,7 @@ func TestCheckOfEpochsByEvents(t *testing.T) {
 	} {
 		s, err := Open(filepath.Join(t.TempDir(), "state.db"), Options{Sync: SyncNever})
 		require.NoError(t, err)
-		update(t, s, func(tx *WriteTx) { tx.SetFeatureLevel(EventLevel) })
+		update(t, s, func(tx *WriteTx) { tx.SetFeatureLevel(eventLevel) })
 		update(t, s, func(tx *WriteTx) { tx.NextBrokerEpoch(); tx.NextBrokerEpoch() })
 		for i, fn := range c.entries {
 			entry(t, s, uint64(i+1), func(tx *WriteTx) { fn(t, tx) })
@@ -202,7 +202,7 @@ func TestCheckEvents(t *testing.T) {
 	} {
 		s, err := Open(filepath.Join(t.TempDir(), "state.db"), Options{Sync: SyncNever})
 		require.NoError(t, err)
-		update(t, s, func(tx *WriteTx) { tx.SetFeatureLevel(EventLevel) })
+		update(t, s, func(tx *WriteTx) { tx.SetFeatureLevel(eventLevel) })
 		for i := range uint64(3) {
 			entry(t, s, i+1, func(tx *WriteTx) { require.NoError(t, tx.PutTopic(TopicID{1}, Topic{Name: "a", CreatedAt: int64(i)})) })
 		}

@@ -10,7 +10,7 @@ type indexWalk struct {
 	file    uint64 // the last file that the second phase has counted
 }
 
-// IndexFiles does one bounded step of computing the Usage of files that were created below UsageLevel. It reads about
+// IndexFiles does one bounded step of computing the Usage of files that were created below usageLevel. It reads about
 // the given number of rows, but in the second phase at least all batches of one file.
 func (tx *WriteTx) IndexFiles(rows int64) error {
 	s, _, err := readRow(&tx.ReadTx, &tx.usageState, struct{}{})

@@ -23,9 +23,6 @@ const (
 	// written to the state file.
 	largeChunkBytes = 16<<10 - 64
 	firstLargeChunk = 1 << 31
-
-	// LargeChunkLevel is the feature level from which large chunks are used.
-	LargeChunkLevel = 7
 )
 
 // chunking describes how a file's content is split: the number of its first chunk, and the size of each.
@@ -101,7 +98,7 @@ func (tx *WriteTx) putInline(f *File, content []byte, logs []LogKey) {
 	}
 	tx.putNew(bucketInlineFiles, appendID(tx.arena.Buf(fileKeySize), id), row)
 	c := smallChunks
-	if len(content) > 4*chunkBytes && tx.meta.FeatureLevel >= LargeChunkLevel {
+	if len(content) > 4*chunkBytes && tx.meta.FeatureLevel >= largeChunkLevel {
 		c = largeChunks
 	}
 	number := c.first

@@ -44,7 +44,7 @@ func TestLargeFilesHaveLargeChunksFromTheirLevelOn(t *testing.T) {
 	update(t, openTest(t), func(tx *WriteTx) {
 		before := tx.Meta().Digest
 		var files []File
-		for _, level := range []uint64{LargeChunkLevel - 1, LargeChunkLevel} {
+		for _, level := range []uint64{largeChunkLevel - 1, largeChunkLevel} {
 			tx.SetFeatureLevel(level)
 			files = append(files, File{ID: level, Size: int64(len(content))})
 			tx.putInline(&files[len(files)-1], content, []LogKey{{}})

@@ -200,7 +200,7 @@ func (tx *WriteTx) SetClockBack(ms int64) { tx.meta.LastClockMs = min(tx.meta.La
 // SetFeatureLevel sets the feature level, which decides what operations may be logged and how rows are written.
 func (tx *WriteTx) SetFeatureLevel(level uint64) {
 	tx.changes++
-	if tx.meta.FeatureLevel < EventLevel && (tx.meta.LastLogID > 0 || tx.meta.Totals.Topics > 0) {
+	if tx.meta.FeatureLevel < eventLevel && (tx.meta.LastLogID > 0 || tx.meta.Totals.Topics > 0) {
 		tx.meta.EventsFrom = tx.meta.AppliedIndex // the existing rows have no events, so watchers cannot replay from before here
 	}
 	tx.meta.FeatureLevel = level

@@ -2,15 +2,12 @@ package store
 
 import "cmp"
 
-// From UsageLevel on, the state tracks how many bytes of each object are live (covered by a batch), since when the rest
+// From usageLevel on, the state tracks how many bytes of each object are live (covered by a batch), since when the rest
 // has been dead, and where its batches are (places.go). Workers use this to choose objects to rewrite. No log entry's
 // outcome depends on these rows, so they are not part of the digest. putUsage keeps the totals and dead_files in step.
 //
 //	file_usage   | file id 8 | -> Usage;   | metaKey | -> usageState
 //	dead_files   | DeadClass 1 | dead since 8 | file id 8 | -> nothing
-
-// UsageLevel is the feature level from which new files get a Usage.
-const UsageLevel = 8
 
 const (
 	deadFileKeySize = 1 + deletingKeySize
@@ -169,18 +166,18 @@ func (n *NewBatches) Add(log LogKey, lastOffset, bytes int64) {
 	n.Bytes += bytes
 }
 
-// TrackFile creates the Usage of a file that CreateFile has just written. Below UsageLevel it does nothing.
+// TrackFile creates the Usage of a file that CreateFile has just written. Below usageLevel it does nothing.
 func (tx *WriteTx) TrackFile(f *File, n *NewBatches) error {
-	if tx.meta.FeatureLevel < UsageLevel {
+	if tx.meta.FeatureLevel < usageLevel {
 		return nil
 	}
 	u := Usage{Size: f.Size, unfilled: f.Size, createdAt: max(f.CommittedAt, 1), counted: true, deleting: f.BatchCount == 0}
 	return tx.addBatches(f.ID, Usage{}, u, n)
 }
 
-// TrackMore adds batches to a file's Usage after ExtendFile. Below UsageLevel it does nothing.
+// TrackMore adds batches to a file's Usage after ExtendFile. Below usageLevel it does nothing.
 func (tx *WriteTx) TrackMore(fileID uint64, n *NewBatches) error {
-	if tx.meta.FeatureLevel < UsageLevel || len(n.Places) == 0 {
+	if tx.meta.FeatureLevel < usageLevel || len(n.Places) == 0 {
 		return nil
 	}
 	u, _, err := readRow(&tx.ReadTx, &tx.usage, fileID)
@@ -211,7 +208,7 @@ func (tx *WriteTx) NoteDeletedRecords(b *Batch, nowMs int64) error {
 
 // recordDeadBytes moves bytes of file id from live to dead at nowMs. last means that the file has lost its last batch.
 func (tx *WriteTx) recordDeadBytes(id uint64, bytes int64, last bool, nowMs int64) error {
-	if tx.meta.FeatureLevel < UsageLevel {
+	if tx.meta.FeatureLevel < usageLevel {
 		return nil
 	}
 	old, ok, err := readRow(&tx.ReadTx, &tx.usage, id)

@@ -10,7 +10,7 @@ import (
 // sampleUsage indexes all files, and has one hold deleted records.
 func sampleUsage(t testing.TB, tx *WriteTx, k LogKey) {
 	level := tx.meta.FeatureLevel
-	tx.meta.FeatureLevel = UsageLevel
+	tx.meta.FeatureLevel = usageLevel
 	for left := int64(1); left > 0; {
 		require.NoError(t, tx.IndexFiles(100))
 		bytes, err := tx.ObjectBytes()

@@ -60,7 +60,7 @@ func TestRecordedLogsReplayToTheirDigests(t *testing.T) {
 			require.True(t, !op.IsWrite() || covered[op.Name] || op.FeatureLevel > uint64(level), "%s has no %s", file, op.Name)
 		}
 		require.True(t, covered["checkpoint-digest"])
-		require.Equal(t, level >= ops.TiersLevel, covered["set-clock"] && covered["doubt-tiers"])
+		require.Equal(t, level >= 3, covered["set-clock"] && covered["doubt-tiers"])
 	}
 	r := cpnode(t, "replay", filepath.Join(logsDir, "level-1.jsonl"), "--digest", strings.Repeat("0", 32))
 	require.Equal(t, exitFailed, r.code)

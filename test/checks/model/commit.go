@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"math"
 	"reflect"
-	"slices"
 )
 
 type commitRequest struct {
@@ -70,12 +69,6 @@ func (m *Model) commitFile(r commitRequest) (any, string) {
 	}
 	if len(r.Batches) == 0 {
 		return commitAnswer{Batches: []commitBatchAnswer{}}, ""
-	}
-	if m.cfg.FeatureLevel < groupsLevel && slices.ContainsFunc(r.Batches, func(b commitBatch) bool { return b.Begins }) {
-		return nil, unsupportedLevel
-	}
-	if m.cfg.FeatureLevel < inlineLevel && len(r.Bytes) > 0 || m.cfg.FeatureLevel < inlineCompressionLevel && r.Compression != "" {
-		return nil, unsupportedLevel
 	}
 	if f := m.file(r.ObjectKey); f != nil {
 		return m.replay(f, r)

@@ -47,11 +47,6 @@ type committedOffsets struct {
 }
 
 func (m *Model) commitOffsets(r commitsOf[offsetCommit]) (any, string) {
-	for _, c := range r.Commits {
-		if m.cfg.FeatureLevel < kafkaLevel && slices.ContainsFunc(c.Offsets, func(o committedOffset) bool { return o.Offset < 0 }) {
-			return nil, unsupportedLevel
-		}
-	}
 	answer := commitsOf[committedOffsets]{[]committedOffsets{}}
 	for _, c := range r.Commits {
 		a := committedOffsets{c.ID, noError, []string{}}
@@ -119,9 +114,6 @@ type getOffsets struct {
 }
 
 func (m *Model) getOffsets(r getOffsets) (any, string) {
-	if r.Trashed && m.cfg.FeatureLevel < groupLifetimeLevel {
-		return nil, unsupportedLevel
-	}
 	answer := groupsOf[groupOffsets]{[]groupOffsets{}}
 	for _, q := range r.Groups {
 		a := groupOffsets{q.ID, []groupOffsetAt{}, nil, nil, ""}
@@ -177,9 +169,6 @@ type deleteOffsets struct {
 }
 
 func (m *Model) deleteOffsets(r deleteOffsets) (any, string) {
-	if r.CommittedBefore != 0 && m.cfg.FeatureLevel < groupLifetimeLevel {
-		return nil, unsupportedLevel
-	}
 	g := m.groups[r.ID]
 	if len(r.Partitions) > 0 && (g == nil || g.Epoch != r.Epoch) {
 		return plainAnswer{notCoordinator}, ""

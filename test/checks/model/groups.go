@@ -123,12 +123,6 @@ type claimedGroup struct {
 }
 
 func (m *Model) claimGroups(r groupsOf[claimGroup]) (any, string) {
-	if m.cfg.FeatureLevel < groupLifetimeLevel && slices.ContainsFunc(r.Groups, func(c claimGroup) bool { return c.IfExists }) {
-		return nil, unsupportedLevel
-	}
-	if m.cfg.FeatureLevel < groupHandoverLevel && slices.ContainsFunc(r.Groups, func(c claimGroup) bool { return c.Replaces != 0 }) {
-		return nil, unsupportedLevel
-	}
 	return groupsOf[claimedGroup]{mapped(r.Groups, m.claim)}, ""
 }
 

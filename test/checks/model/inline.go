@@ -35,8 +35,6 @@ func (r commitRequest) content() []byte {
 	return content
 }
 
-const unsupportedLevel = "UNSUPPORTED_FEATURE_LEVEL"
-
 func (f *file) inline() bool { return len(f.bytes) > 0 }
 
 func (r commitRequest) holdsItsBatches() bool {

@@ -56,9 +56,6 @@ func (m *Model) mergeBatches(r mergeRequest) (any, string) {
 	if !m.legalKey(r.ObjectKey) || slices.ContainsFunc(r.Batches, malformed) {
 		return nil, invalidRequest
 	}
-	if r.Gathers && m.cfg.FeatureLevel < inlineLevel {
-		return nil, unsupportedLevel
-	}
 	return m.swap(r, &file{key: r.ObjectKey, format: r.Format, uploader: r.Uploader, size: r.FileSize}, len(r.Batches), func(f *file, i int) itemAnswer {
 		return itemAnswer{r.Batches[i].target, m.mergeBatch(f, r.Batches[i], r.Gathers)}
 	})

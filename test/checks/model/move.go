@@ -38,9 +38,6 @@ func (m *Model) moveBatches(r moveRequest) (any, string) {
 	if !m.legalKey(r.ObjectKey) || r.FileSize < 0 || slices.ContainsFunc(r.Batches, malformed) {
 		return nil, invalidRequest
 	}
-	if m.cfg.FeatureLevel < lostRecordsLevel && slices.ContainsFunc(r.Batches, func(b moveBatch) bool { return b.Lost }) {
-		return nil, unsupportedLevel
-	}
 	object := &file{key: r.ObjectKey, format: 1, uploader: r.Uploader, size: r.FileSize}
 	return m.swap(r, object, len(r.Batches), func(f *file, i int) itemAnswer {
 		return itemAnswer{r.Batches[i].target, m.moveBatch(f, r.Batches[i])}

@@ -340,9 +340,6 @@ func (m *Model) overrideSwitch(q override) (any, string) {
 
 // vouch allows a log to be pruned again.
 func (m *Model) vouch(q override) (any, string) {
-	if !m.knowsTiers() {
-		return nil, "UNSUPPORTED_FEATURE_LEVEL"
-	}
 	l := m.log(q.target)
 	_, p, _ := m.registered(q.target)
 	if l == nil && (p == nil || !p.twoLineages) {

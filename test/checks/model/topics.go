@@ -31,19 +31,6 @@ type createTopic struct {
 	Replicas       []replicaList     `json:"replicas,omitempty"`
 }
 
-// neededLevel returns the feature level that the request's fields require.
-func (r createTopic) neededLevel() int {
-	switch {
-	case len(r.SourceDefaults) > 0:
-		return sourceDefaultsLevel
-	case len(r.Replicas) > 0:
-		return replicaListsLevel
-	case len(r.Unset) > 0 || r.Compact:
-		return kafkaLevel
-	}
-	return 0
-}
-
 type createTopicAnswer struct {
 	TopicID topicID `json:"topic_id"`
 	Error   string  `json:"error"`
@@ -60,9 +47,6 @@ func (m *Model) createTopics(r topicsOf[createTopic]) (any, string) {
 		if !t.hasLegalDefaults() || !legalReplicas(t.Replicas) {
 			return nil, invalidRequest
 		}
-	}
-	if slices.ContainsFunc(r.Topics, func(t createTopic) bool { return m.cfg.FeatureLevel < t.neededLevel() }) {
-		return nil, unsupportedLevel
 	}
 	answer := topicsOf[createTopicAnswer]{Topics: []createTopicAnswer{}}
 	for _, t := range r.Topics {

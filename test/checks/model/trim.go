@@ -202,9 +202,6 @@ type retentionAnswer struct {
 }
 
 func (m *Model) enforceRetention(r retentionRequest) (any, string) {
-	if r.KeepAtLeast && len(r.Requests) > 0 && m.cfg.FeatureLevel < retentionLevel {
-		return nil, unsupportedLevel
-	}
 	return each(r.Requests, func(q retention) retentionAnswer {
 		l := m.log(q.target)
 		if l == nil {

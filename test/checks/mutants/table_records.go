@@ -33,7 +33,7 @@ var recordMutations = []mutation.Row{
 	{"produce: a broker that is cut off keeps producers waiting", "broker/startup.go",
 		`b.writer.Suspend()`, `b.writer.Resume()`, test("./broker", "TestProducersLeaveABrokerThatIsCutOff")},
 	{"produce: a duplicate is not told the append time", "ops/commit_plan.go",
-		`tx.Meta().FeatureLevel >= AppendTimeLevel`, `tx.Meta().FeatureLevel > AppendTimeLevel`,
+		`rulesOf(&tx.ReadTx).repeatsAppendTimes()`, `rulesOf(&tx.ReadTx).tracksLiveBytes()`,
 		test("./ops", "TestDuplicateIsToldTheAppendTime")},
 	{"look-up: rows stored with a largest timestamp of 0 are passed over", "broker/internal/read/misstamped.go",
 		`s.offset = p.high`, `_ = s`, test("./broker/internal/read", "TestLookupFindsRecordsStored")},

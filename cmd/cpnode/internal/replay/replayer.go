@@ -57,8 +57,8 @@ func (r *replayer) raise(level uint64) error {
 	return r.store.Update(func(tx *store.WriteTx) error {
 		current := tx.Meta().FeatureLevel
 		switch {
-		case level > ops.NewestFeatureLevel:
-			return fmt.Errorf("--feature-level %d: this release supports levels up to %d", level, ops.NewestFeatureLevel)
+		case level > ops.FeatureLevel:
+			return fmt.Errorf("--feature-level %d: this release supports levels up to %d", level, ops.FeatureLevel)
 		case level != 0 && level < current:
 			return fmt.Errorf("--feature-level %d: the state is at level %d already", level, current)
 		case level > current:

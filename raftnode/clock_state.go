@@ -78,10 +78,6 @@ func (k *clocks) logAgeProblem(logged ageProblem) ageProblem {
 		k.logger.Info("time-based retention resumed", "waited_for", logged)
 	case u.kind == clockUnsettled:
 		k.logger.Info("time-based retention is paused until node clocks are confirmed stable", "for", rounded(u.wait))
-	case u.kind == clusterClockAhead && k.fsm.FeatureLevel() < ops.ClockLevel:
-		k.logger.Warn("new records get future timestamps, and time-based retention is paused: see Clocks in docs/operating.md",
-			"why", u.reason, "for", rounded(u.wait),
-			"cure", "cpnode cluster upgrade, once all nodes run a version with feature level 3")
 	default:
 		k.logger.Warn("time-based retention is paused: see Clocks in docs/operating.md", "why", u.reason, "for", rounded(u.wait))
 	}
@@ -96,12 +92,8 @@ func (k *clocks) isAheadOfQuorum() bool {
 	return behind > len(all)/2
 }
 
-// resetClusterClock proposes to set the cluster clock back to this node's time, and logs the outcome. It does nothing if
-// the cluster's feature level does not support that.
+// resetClusterClock proposes to set the cluster clock back to this node's time, and logs the outcome.
 func (n *Node) resetClusterClock(ctx context.Context) {
-	if n.fsm.FeatureLevel() < ops.ClockLevel {
-		return
-	}
 	result, err := n.Propose(ctx, &ops.SetClock{ClockMs: n.nowMs()})
 	if err != nil {
 		n.logLimiter.Say("set clock", func() { n.logger.Warn("cannot reset the cluster clock", "error", err) })

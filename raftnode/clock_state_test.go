@@ -13,7 +13,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/cpnode/cpnode/ops"
-	"github.com/cpnode/cpnode/store"
 	"github.com/cpnode/cpnode/test/framework/simtime"
 )
 
@@ -41,20 +40,6 @@ func (l *lines) has(text string) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return strings.Contains(l.text.String(), text)
-}
-
-// atLevel brings a node's state to a feature level, also one that is below or above that of
-// this release.
-func atLevel(t *testing.T, n *Node, level uint64) {
-	t.Helper()
-	require.NoError(t, n.store.Update(func(tx *store.WriteTx) error {
-		if tx.Meta().FeatureLevel != level {
-			tx.SetFeatureLevel(level)
-		}
-		return nil
-	}))
-	mustCommit(t, n, "after the level", 3) // with which the node sees it
-	require.Equal(t, level, n.FeatureLevel())
 }
 
 // commitAt commits a batch of one record that its producer stamped now, by true time.
@@ -87,7 +72,6 @@ func TestClockThatWasAheadDeletesNothingNew(t *testing.T) {
 			c.Now, c.Registerer, c.Logger = clock.now, registry, slog.New(slog.NewTextHandler(log, nil))
 			c.ClockSettle, c.clockResetDelay = time.Hour, 300*time.Millisecond
 		})
-		atLevel(t, n, ops.ClockLevel)
 		commitAt(t, n, "before")
 		clock.set(tenDays)
 		stamped := commitAt(t, n, "meanwhile")
@@ -110,13 +94,11 @@ func TestClockThatWasAheadDeletesNothingNew(t *testing.T) {
 	})
 }
 
-// Below the feature level that can set the clock back the node waits until time has caught
-// up with the state's clock.
-func TestStateAheadBelowItsFeatureLevel(t *testing.T) {
+// Until the leader resets the cluster clock, nothing expires unless time catches up with that clock.
+func TestNothingExpiresWhileTheClusterClockIsAhead(t *testing.T) {
 	simtime.Run(t, func(t *testing.T) {
 		clock := &wrongClock{}
-		n := single(t, func(c *Config) { c.Now, c.clockResetDelay = clock.now, 0 })
-		atLevel(t, n, ops.ClockLevel-1)
+		n := single(t, func(c *Config) { c.Now, c.clockResetDelay = clock.now, time.Hour })
 		clock.set(tenDays)
 		commitAt(t, n, "ahead")
 		clock.set(0)

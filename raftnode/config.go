@@ -169,6 +169,8 @@ type Config struct {
 	leaderWait time.Duration
 	// featureLevel is the highest feature level that this node supports. Only tests lower it.
 	featureLevel uint64
+	// servedLevel is the lowest feature level at which this node serves. Only tests lower it.
+	servedLevel uint64
 }
 
 // Surroundings lets tests and simulators replace or intercept the network and the disk. A nil field selects the real
@@ -220,7 +222,7 @@ func DefaultConfig() Config {
 		RaftLogStore: LogStoreWAL,
 		StateSync:    StateSyncInterval, StateSyncInterval: 5 * time.Second, StateSyncMaxTransactions: 250,
 		Now: time.Now, clockResetDelay: 30 * time.Second, pollInterval: time.Second,
-		leaderWait: 500 * time.Millisecond, featureLevel: ops.FeatureLevel,
+		leaderWait: 500 * time.Millisecond, featureLevel: ops.FeatureLevel, servedLevel: ops.PreviousFeatureLevel,
 	}
 }
 

@@ -32,7 +32,7 @@ func (n *Node) establishLeadership(ctx context.Context) {
 			err = await(ctx, n.repair.awaitState) // the barrier can complete while a damaged state is still being replaced
 		}
 		if err == nil {
-			err = n.initFeatureLevel(ctx)
+			err = n.ensureServedLevel(ctx)
 		}
 		// The barrier only counts for the term in which it ran. If this node lost leadership and regained it meanwhile,
 		// another leader may have committed entries in between.

@@ -12,10 +12,9 @@ import (
 // maintenanceRetry is the pause before the leader retries a write of its own that the cluster cannot accept yet.
 const maintenanceRetry = time.Second
 
-// retryAtLevel waits until the cluster has reached the given feature level, and then calls propose until it succeeds. It
-// returns early when ctx is done.
-func (n *Node) retryAtLevel(ctx context.Context, level uint64, propose func() error) {
-	for n.fsm.FeatureLevel() < level || propose() != nil {
+// retryMaintenance calls propose until it succeeds, or ctx is done.
+func retryMaintenance(ctx context.Context, propose func() error) {
+	for propose() != nil {
 		if sleep.For(ctx, maintenanceRetry) != nil {
 			return
 		}
@@ -26,7 +25,7 @@ func (n *Node) retryAtLevel(ctx context.Context, level uint64, propose func() er
 // the same events, so they use the replicated value and not their own configuration.
 func (n *Node) replicateEventHistory(ctx context.Context) {
 	want := uint64(n.config.Settings.EventHistory)
-	n.retryAtLevel(ctx, ops.EventsFeatureLevel, func() error {
+	retryMaintenance(ctx, func() error {
 		var kept uint64
 		err := n.viewAcknowledged(ctx)(func(tx *store.ReadTx) error { kept = tx.EventHistory(); return nil })
 		if err == nil && kept != want {
@@ -43,7 +42,7 @@ func (n *Node) replicateTierDoubt(ctx context.Context) {
 	if noted == nil {
 		return
 	}
-	n.retryAtLevel(ctx, ops.TiersLevel, func() error {
+	retryMaintenance(ctx, func() error {
 		_, err := n.Propose(ctx, &ops.DoubtTiers{Doubt: *noted})
 		if err != nil && ctx.Err() == nil {
 			n.logger.Warn("cannot record the state rollback yet", "error", err)

@@ -40,7 +40,7 @@ var (
 	descFileBytes = stateDesc("cpnode_store_file_bytes", "Size of the node's data, by file: state; raft_log (votes, and "+
 		"entries if raft.log.store is boltdb); raft_wal (entry segments).", "file")
 	descObjectBytes = stateDesc("cpnode_object_bytes", "Size of the objects with records, by state: live; dead (unreferenced bytes in "+
-		"objects that have live batches); deleting (objects without live batches). Requires feature level 8.", "state")
+		"objects that have live batches); deleting (objects without live batches).", "state")
 	descUnindexed = stateDesc("cpnode_files_unindexed",
 		"Objects from before feature level 8 that cpnode_object_bytes does not include yet.")
 	descDeadAge = stateDesc("cpnode_object_dead_oldest_age_seconds",

@@ -51,9 +51,7 @@ func TestNothingIsPrunedAfterARestore(t *testing.T) {
 			&ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{TopicID: created, TopicName: "new", NumPartitions: 2}}})
 		require.NoError(t, err)
 		require.False(t, pruneFirst(t, joins, created).Blocked, "what it never had cannot be mistaken")
-		if ops.FeatureLevel >= ops.TiersLevel {
-			cleanedIsPruned(t, joins)
-		}
+		cleanedIsPruned(t, joins)
 	})
 }
 
@@ -83,8 +81,6 @@ func TestNothingIsPrunedAfterARecovery(t *testing.T) {
 		n = openNode(t, c)
 		ready(t, n)
 		require.True(t, pruneFirst(t, n, testTopic).Blocked)
-		if ops.FeatureLevel >= ops.TiersLevel {
-			cleanedIsPruned(t, n)
-		}
+		cleanedIsPruned(t, n)
 	})
 }

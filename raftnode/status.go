@@ -71,8 +71,8 @@ func (n *Node) BytesByNode() map[string]int64 { return n.network.BytesByNode() }
 // readyLag is how many committed entries a node may have left to apply and still count as caught up.
 const readyLag = 1000
 
-// Ready returns nil if the node can serve requests: it is a member, knows a leader, and its state is close to the commit
-// index. Otherwise the error explains why not.
+// Ready returns nil if the node can serve requests: it is a member, knows a leader, its state is close to the commit
+// index, and this release serves the state's feature level. Otherwise the error explains why not.
 func (n *Node) Ready() error {
 	if err := n.checkServing(); err != nil {
 		return err
@@ -118,7 +118,7 @@ func (n *Node) Ready() error {
 	if n.lastFSMIndex(commit) > applied+readyLag {
 		return fmt.Errorf("the state is at %d of %d committed entries", applied, commit)
 	}
-	return nil
+	return n.checkServedLevel()
 }
 
 // slowDiskBlamedFor is how long after a slow append the disk is named as the likely reason for having no leader. It

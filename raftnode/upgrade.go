@@ -11,7 +11,6 @@ import (
 
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode/peer"
-	"github.com/cpnode/cpnode/store"
 )
 
 // upgradeWait is how long Upgrade waits for members that do not respond. The last node of a rolling restart may still be
@@ -101,57 +100,4 @@ func (m *members) unreachableAdvice(id raft.ServerID) string {
 	return fmt.Sprintf(
 		"%s is unreachable (%s); check that it is running and reachable, or if it is permanently lost, run: cpnode cluster remove %s",
 		name, strings.ReplaceAll(p.problem, "\n", ", "), name)
-}
-
-// firstLevel is the feature level of an empty state.
-const firstLevel = 1
-
-// initFeatureLevel starts a new cluster at the highest feature level that this node and all responding members support.
-// It runs before the leader becomes active, and does nothing if the cluster has already begun.
-//
-// After that, only an operator raises the level, even if no client has written anything yet. Nodes must be able to roll
-// back while a new release is being deployed.
-func (n *Node) initFeatureLevel(ctx context.Context) error {
-	var m store.Meta
-	if err := n.view(func(tx *store.ReadTx) error { m = tx.Meta(); return nil }); err != nil {
-		return err
-	}
-	if m.LastClockMs != 0 || m.FeatureLevel != firstLevel {
-		return nil
-	}
-	level := n.members.commonLevel(ctx)
-	return await(ctx, func() error {
-		// The entry is stamped with time 0, so that the cluster clock starts with the first client request. It bypasses
-		// Propose, which rejects writes until the leader is active.
-		beginning := func() int64 { return 0 }
-		_, err := ops.Run(&ops.RaiseFeatureLevel{Level: level}, n.config.Settings, n.view, beginning, func(cmd ops.Command) (any, error) {
-			entry, err := ops.Encode(cmd, 0)
-			if err != nil {
-				return nil, err
-			}
-			o := n.apply(entry, false)
-			return o.result.Value, o.err
-		})
-		if err != nil {
-			return fmt.Errorf("start at feature level %d: %w", level, err)
-		}
-		return nil
-	})
-}
-
-// commonLevel returns the highest feature level that this node and all responding members support.
-func (m *members) commonLevel(ctx context.Context) (level uint64) {
-	m.pollUntil(ctx, pollTimeout, func(since time.Time) bool {
-		all := true
-		level = m.config.featureLevel
-		for _, s := range m.servers() {
-			if supported, responded := m.supportedLevel(s.ID, since); responded {
-				level = min(level, supported)
-			} else {
-				all = false
-			}
-		}
-		return all
-	})
-	return level
 }

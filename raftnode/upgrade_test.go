@@ -14,7 +14,7 @@ import (
 )
 
 // levelBefore is that of the release before.
-const levelBefore = ops.FeatureLevel - 1
+const levelBefore = ops.PreviousFeatureLevel
 
 // startBefore starts a cluster of the release before, whose leader polls nobody unless it needs to.
 func startBefore(t *testing.T) *cluster {

@@ -2,7 +2,6 @@ package datadir
 
 import (
 	"errors"
-	"fmt"
 	"time"
 
 	"github.com/cpnode/cpnode/internal/kafka/leaderepoch"
@@ -16,39 +15,39 @@ func NextLeaderEpoch(used int32, now time.Time) int32 {
 	return leaderepoch.Next(used, now)
 }
 
-// beginLineage prepares a restored or recovered state for its new cluster. It records the lineage (the row that says where the state
-// came from, and who owns the archive), fences the former brokers, begins a new Kafka leader epoch, fences transactions, and empties
-// the consumer groups. Below ops.ArchiveLevel, it only fences the brokers. It writes to the state directly, without log entries,
-// because the other nodes join empty and receive this state.
+// beginLineage prepares a restored or recovered state for its new cluster. It raises the state to a feature level that this release
+// serves, records the lineage (the row that says where the state came from, and who owns the archive), fences the former brokers,
+// begins a new Kafka leader epoch, fences transactions, and empties the consumer groups. It writes to the state directly, without log
+// entries, because the other nodes join empty and receive this state.
 //
 // lineage is nil unless the caller has determined who owns the object store prefix. Otherwise the first leader
 // determines that from origin.
-func beginLineage(s *store.Store, lineage *store.Lineage, origin store.RestoreOrigin) error {
-	var level uint64
-	err := s.Update(func(tx *store.WriteTx) error {
-		if level = tx.Meta().FeatureLevel; level >= ops.ArchiveLevel {
-			if err := setLineage(tx, lineage, origin); err != nil {
-				return err
-			}
+func beginLineage(s *store.Store, lineage *store.Lineage, origin store.RestoreOrigin) (raised ops.FeatureLevelRaised, err error) {
+	err = s.Update(func(tx *store.WriteTx) (err error) {
+		if raised, err = ops.RaiseRestoredState(tx); err != nil {
+			return err
+		}
+		if err := setLineage(tx, lineage, origin); err != nil {
+			return err
 		}
 		return fenceNodeBrokers(tx)
 	})
-	if err != nil || level < ops.ArchiveLevel {
-		return err
+	if err != nil {
+		return raised, err
 	}
 	if err := inSteps(s, func(tx *store.WriteTx, from store.LogKey) (*store.LogKey, error) {
 		return tx.BeginLeaderEpoch(from, rowsPerStep)
 	}); err != nil {
-		return err
+		return raised, err
 	}
 	// This follows the new leader epoch, because the transaction markers must belong to it: the lost part of the log had
 	// other records at their offsets.
 	if err := inSteps(s, func(tx *store.WriteTx, from string) (*string, error) {
 		return ops.FenceTransactions(tx, from, rowsPerStep)
 	}); err != nil {
-		return err
+		return raised, err
 	}
-	return inSteps(s, emptyGroups)
+	return raised, inSteps(s, emptyGroups)
 }
 
 // rowsPerStep bounds the memory of a transaction.
@@ -160,10 +159,6 @@ func dropMembers(tx *store.WriteTx, group uint64) error {
 // makeReadOnly marks a restored state as serving only consumers, from the prefix that the cluster owner owns.
 func makeReadOnly(s *store.Store, owner string) error {
 	return s.Update(func(tx *store.WriteTx) error {
-		if level := tx.Meta().FeatureLevel; level < ops.ArchiveLevel {
-			return fmt.Errorf("a backup of feature level %d cannot be made read-only, which needs level %d: restore it as usual, and "+
-				"give the node read-only credentials", level, ops.ArchiveLevel)
-		}
 		lineage, err := tx.Lineage()
 		if err != nil {
 			return err

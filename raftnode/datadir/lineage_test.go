@@ -43,11 +43,31 @@ func formerState(t *testing.T, level uint64, rows int, idle uint64) *store.Store
 	return s
 }
 
+func mustBeginLineage(t *testing.T, s *store.Store, origin store.RestoreOrigin) {
+	_, err := beginLineage(s, nil, origin)
+	require.NoError(t, err)
+}
+
+func TestRestoreRaisesAnOldStateToTheServedLevel(t *testing.T) {
+	for level := uint64(1); level <= ops.FeatureLevel; level++ {
+		s := formerState(t, level, 1, 0)
+		raised, err := beginLineage(s, nil, store.RestoreOrigin{Backup: true})
+		require.NoError(t, err)
+		require.Equal(t, ops.FeatureLevelRaised{From: level, To: max(level, ops.PreviousFeatureLevel)}, raised)
+		require.NoError(t, s.View(func(tx *store.ReadTx) error {
+			require.Equal(t, raised.To, tx.Meta().FeatureLevel)
+			l, _, err := tx.Log(store.LogKey{Topic: orders})
+			require.NotEmpty(t, l.LeaderEpochs(), "consumers detect the truncation at level %d", level)
+			return err
+		}))
+	}
+}
+
 func TestLineageReachesEveryPartitionAndGroup(t *testing.T) {
 	const rows = rowsPerStep + 1
-	s, began := formerState(t, ops.ArchiveLevel, rows, 0), time.Now().UnixMilli()
-	require.NoError(t, beginLineage(s, nil, store.RestoreOrigin{ClusterID: "former", Term: 2, Index: 9}))
-	require.NoError(t, beginLineage(s, nil, store.RestoreOrigin{ClusterID: "killed", Term: 2, Index: 10}))
+	s, began := formerState(t, ops.FeatureLevel, rows, 0), time.Now().UnixMilli()
+	mustBeginLineage(t, s, store.RestoreOrigin{ClusterID: "former", Term: 2, Index: 9})
+	mustBeginLineage(t, s, store.RestoreOrigin{ClusterID: "killed", Term: 2, Index: 10})
 	logs, groups := 0, 0
 	require.NoError(t, s.View(func(tx *store.ReadTx) error {
 		lineage, err := tx.Lineage()
@@ -69,7 +89,7 @@ func TestLineageReachesEveryPartitionAndGroup(t *testing.T) {
 }
 
 func TestRestoreEndsShareMembershipsAndKeepsTheirRows(t *testing.T) {
-	s, row := formerState(t, ops.ShareGroupsLevel, 1, 0), store.SharePartition{StartOffset: 4}
+	s, row := formerState(t, ops.FeatureLevel, 1, 0), store.SharePartition{StartOffset: 4}
 	var g store.Group
 	require.NoError(t, s.Update(func(tx *store.WriteTx) (err error) {
 		g, _, err = tx.Group("0")
@@ -77,7 +97,7 @@ func TestRestoreEndsShareMembershipsAndKeepsTheirRows(t *testing.T) {
 		return errors.Join(err, tx.PutGroup("0", g), tx.PutShareMember(g.ID, "m", "worker"),
 			tx.PutSharePartition(g.ID, store.LogKey{Topic: orders}, row))
 	}))
-	require.NoError(t, beginLineage(s, nil, store.RestoreOrigin{ClusterID: "former", Term: 2, Index: 9}))
+	mustBeginLineage(t, s, store.RestoreOrigin{ClusterID: "former", Term: 2, Index: 9})
 	require.NoError(t, s.View(func(tx *store.ReadTx) error {
 		kept, _, err := tx.SharePartition(g.ID, store.LogKey{Topic: orders})
 		require.Equal(t, row.StartOffset, kept.StartOffset)
@@ -86,14 +106,14 @@ func TestRestoreEndsShareMembershipsAndKeepsTheirRows(t *testing.T) {
 }
 
 func TestRestoreEndsStreamsMembershipsAndKeepsTheTopology(t *testing.T) {
-	s := formerState(t, ops.StreamsGroupsLevel, 1, 0)
+	s := formerState(t, ops.FeatureLevel, 1, 0)
 	require.NoError(t, s.Update(func(tx *store.WriteTx) error {
 		g, _, err := tx.Group("0")
 		g.Sequence = 1
 		g.Streams = true
 		return errors.Join(err, tx.PutGroup("0", g), tx.PutGroupState(g.ID, []byte("topology")))
 	}))
-	require.NoError(t, beginLineage(s, nil, store.RestoreOrigin{Backup: true}))
+	mustBeginLineage(t, s, store.RestoreOrigin{Backup: true})
 	require.NoError(t, s.View(func(tx *store.ReadTx) error {
 		g, _, err := tx.Group("0")
 		require.NoError(t, err)
@@ -109,9 +129,9 @@ func TestRestoreEndsStreamsMembershipsAndKeepsTheTopology(t *testing.T) {
 
 // With the origin of a recovery it would become read-only, since it is not the owner.
 func TestAnUnclaimedClusterIsRecoveredAsOne(t *testing.T) {
-	s := formerState(t, ops.ArchiveLevel, 1, 0)
+	s := formerState(t, ops.FeatureLevel, 1, 0)
 	require.NoError(t, s.Update(func(tx *store.WriteTx) error { return tx.SetLineage(store.Lineage{LeaderEpoch: 1, Other: "owner"}) }))
-	require.NoError(t, beginLineage(s, nil, store.RestoreOrigin{ClusterID: "unclaimed", Term: 2, Index: 9}))
+	mustBeginLineage(t, s, store.RestoreOrigin{ClusterID: "unclaimed", Term: 2, Index: 9})
 	require.NoError(t, s.View(func(tx *store.ReadTx) error {
 		lineage, err := tx.Lineage()
 		require.Equal(t, store.RestoreOrigin{Backup: true}, lineage.Origin())
@@ -121,9 +141,10 @@ func TestAnUnclaimedClusterIsRecoveredAsOne(t *testing.T) {
 
 // Brokers learn of each other by replaying the events, so these must have it too.
 func TestFormerBrokersAreFencedAtEveryLevel(t *testing.T) {
-	for level := uint64(ops.GroupsLevel); level <= ops.FeatureLevel; level++ {
+	const firstLevelWithBrokers = 4
+	for level := uint64(firstLevelWithBrokers); level <= ops.FeatureLevel; level++ {
 		s := formerState(t, level, 1, level%2)
-		require.NoError(t, beginLineage(s, nil, store.RestoreOrigin{Backup: true}))
+		mustBeginLineage(t, s, store.RestoreOrigin{Backup: true})
 		fenced, topics := map[int32]bool{}, 0
 		require.NoError(t, s.View(func(tx *store.ReadTx) error {
 			events, _, err := ops.WatchFrom(0).Read(tx)
@@ -133,9 +154,7 @@ func TestFormerBrokersAreFencedAtEveryLevel(t *testing.T) {
 					fenced[b.BrokerID] = b.Fenced
 				}
 			}
-			l, _, logErr := tx.Log(store.LogKey{Topic: orders})
-			require.Equal(t, level >= ops.ArchiveLevel, l.LeaderEpochs() != nil)
-			return errors.Join(err, logErr)
+			return err
 		}))
 		require.Equal(t, map[int32]bool{1: false, 1_000_001: true}, fenced, "level %d", level)
 		require.Equal(t, 1, topics)

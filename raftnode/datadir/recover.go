@@ -39,6 +39,8 @@ type RecoverReport struct {
 	// NewInstance and NewClusterID are the node's new identity. They are empty for a dry run.
 	NewInstance  string `json:"new_instance,omitempty"`
 	NewClusterID string `json:"new_cluster_id,omitempty"`
+	// RaisedFrom is the feature level of the state, if the recovery has raised that level to ops.PreviousFeatureLevel.
+	RaisedFrom uint64 `json:"raised_from_level,omitempty"`
 }
 
 // RecoverMember is one member of the former configuration.
@@ -240,9 +242,11 @@ func rewriteMembers(
 		return nil, err
 	}
 	origin := store.RestoreOrigin{ClusterID: formerCluster.String(), Term: r.LastTerm, Index: r.LastIndex}
-	if err := beginLineage(state, nil, origin); err != nil {
+	raised, err := beginLineage(state, nil, origin)
+	if err != nil {
 		return nil, err
 	}
+	r.RaisedFrom = raisedFrom(raised)
 	if err := machine.Sync(); err != nil {
 		return nil, err
 	}

@@ -27,6 +27,8 @@ type RestoreReport struct {
 	Term         uint64 `json:"term"`
 	Digest       string `json:"digest"`
 	FeatureLevel uint64 `json:"feature_level"`
+	// RaisedFrom is the feature level of the restored state, if the restore has raised that level to FeatureLevel.
+	RaisedFrom uint64 `json:"raised_from_level,omitempty"`
 }
 
 // Restore creates the data directory of a single-node cluster from a backup. The log continues after the backup's index.
@@ -40,8 +42,7 @@ func Restore(from io.Reader, dir string, self peer.Peer) (RestoreReport, error) 
 }
 
 // RestoreReadOnly is like Restore, for a cluster that serves only consumers and changes nothing in the object store.
-// owner is the ID of the cluster that owns the prefix; if it is empty, the backup's cluster is assumed. The backup must
-// be of ops.ArchiveLevel or above.
+// owner is the ID of the cluster that owns the prefix; if it is empty, the backup's cluster is assumed.
 func RestoreReadOnly(from io.Reader, dir string, self peer.Peer, owner string) (RestoreReport, error) {
 	return RestoreFrom(backup{from, true, owner}, dir, self)
 }
@@ -122,7 +123,7 @@ func restoreInto(origin Origin, dir string, self peer.Peer) (r RestoreReport, er
 	if err := os.Mkdir(work, 0o700); err != nil {
 		return r, err
 	}
-	m, err := restoreState(origin, dir, &id, self.Addr)
+	m, raised, err := restoreState(origin, dir, &id, self.Addr)
 	if err != nil {
 		return r, err
 	}
@@ -131,16 +132,24 @@ func restoreInto(origin Origin, dir string, self peer.Peer) (r RestoreReport, er
 	}
 	return RestoreReport{
 		NodeID: self.ID, ClusterID: id.Cluster.String(), Index: m.AppliedIndex, Term: m.AppliedTerm,
-		Digest: m.Digest.String(), FeatureLevel: m.FeatureLevel,
+		Digest: m.Digest.String(), FeatureLevel: raised.To, RaisedFrom: raisedFrom(raised),
 	}, errors.Join(id.Save(dir), os.RemoveAll(work))
+}
+
+// raisedFrom returns the former feature level, or 0 if the level has not changed.
+func raisedFrom(raised ops.FeatureLevelRaised) uint64 {
+	if raised.From == raised.To {
+		return 0
+	}
+	return raised.From
 }
 
 // restoreState creates the new cluster's state file, and records the rollback in id.Doubt. It returns the metadata of the state as
 // it was received, with the new cluster ID.
-func restoreState(origin Origin, dir string, id *Identity, addr string) (m store.Meta, err error) {
+func restoreState(origin Origin, dir string, id *Identity, addr string) (m store.Meta, raised ops.FeatureLevelRaised, err error) {
 	s, err := store.Open(filepath.Join(dir, StateFile), store.Options{})
 	if err != nil {
-		return m, err
+		return m, raised, err
 	}
 	defer func() { err = errors.Join(err, s.Close()) }()
 	alone := raft.Configuration{Servers: []raft.Server{{Suffrage: raft.Voter, ID: id.ServerID(), Address: raft.ServerAddress(addr)}}}
@@ -159,7 +168,7 @@ func restoreState(origin Origin, dir string, id *Identity, addr string) (m store
 		if err != nil {
 			return err
 		}
-		if err := beginLineage(s, lineage, store.RestoreOrigin{Backup: true}); err != nil {
+		if raised, err = beginLineage(s, lineage, store.RestoreOrigin{Backup: true}); err != nil {
 			return err
 		}
 		if file, ok := origin.(backup); ok && file.readOnly {
@@ -168,14 +177,14 @@ func restoreState(origin Origin, dir string, id *Identity, addr string) (m store
 		return nil
 	})
 	if err != nil {
-		return m, err
+		return m, raised, err
 	}
 	snapshot, err := s.Snapshot()
 	if err != nil {
-		return m, err
+		return m, raised, err
 	}
 	first := NewSending(snapshot)
-	return m, errors.Join(origin.Installed(first), first.Close())
+	return m, raised, errors.Join(origin.Installed(first), first.Close())
 }
 
 // install installs the stream like another node's snapshot, with members as the configuration at its index.

@@ -15,9 +15,3 @@ const reusedOffsets = "new records reuse the offsets of lost records, so applica
 func warnOfOwnOffsets(cmd *cobra.Command) {
 	output.Warn(cmd, reusedOffsets+"Restart them at no later offsets than `"+cli.Program+" topic restored-offsets` prints.")
 }
-
-// warnOfUnrecordedOffsets replaces warnOfOwnOffsets for a state whose feature level has no leader epochs.
-func warnOfUnrecordedOffsets(cmd *cobra.Command) {
-	output.Warn(cmd, reusedOffsets+"Restart them at no later offsets than `"+cli.Program+" topic describe` prints before any producer "+
-		"connects. The feature level of this state is too low to record those end offsets.")
-}

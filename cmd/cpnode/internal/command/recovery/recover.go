@@ -96,6 +96,7 @@ func (f *recoverFlags) run(cmd *cobra.Command, dirs []string) error {
 	if err != nil {
 		return errors.Join(explainRecover(dirs[0], err), nodefiles.HandOver(dirs[0]))
 	}
+	noteRaisedLevel(cmd, done.RaisedFrom)
 	if err := nodefiles.HandOver(dirs[0]); err != nil {
 		return err
 	}

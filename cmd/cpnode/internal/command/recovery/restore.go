@@ -15,7 +15,6 @@ import (
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/output"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/settings"
 	"github.com/cpnode/cpnode/cmd/cpnode/restore"
-	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode"
 )
 
@@ -142,7 +141,7 @@ func (f *restoreFlags) runFromFile(cmd *cobra.Command, file string) error {
 	if err != nil {
 		return cmp.Or(guard.InterruptedBeforeChange(cmd.Context()), err)
 	}
-	if notice := ownerNotice(report.FeatureLevel, options.Owner, openErr == nil); notice != "" && !f.readOnly {
+	if notice := ownerNotice(options.Owner, openErr == nil); notice != "" && !f.readOnly {
 		fmt.Fprintln(cmd.ErrOrStderr(), notice)
 	}
 	found := restore.CheckObjects(cmd.Context(), f.dir, objects, openErr)
@@ -152,15 +151,12 @@ func (f *restoreFlags) runFromFile(cmd *cobra.Command, file string) error {
 
 // ownerNotice says what an owner of the prefix means for a cluster that is restored from a file. storeKnown is false if
 // the command could not look for one.
-func ownerNotice(level uint64, owner string, storeKnown bool) string {
+func ownerNotice(owner string, storeKnown bool) string {
 	limits := "the new cluster accepts writes, but archives nothing and deletes no objects until `" + cli.Program + " archive claim`"
 	switch {
-	case level < ops.ArchiveLevel && owner != "":
-		return fmt.Sprintf("warning: cluster %s owns this prefix, and a backup of feature level %d cannot be made read-only: "+
-			"for a drill, give the node read-only credentials", owner, level)
 	case owner != "":
 		return fmt.Sprintf("warning: cluster %s owns this prefix: %s ends that cluster", owner, limits)
-	case level >= ops.ArchiveLevel && !storeKnown:
+	case !storeKnown:
 		return "note: if another cluster owns the object store prefix, " + limits
 	}
 	return ""
@@ -169,11 +165,8 @@ func ownerNotice(level uint64, owner string, storeKnown bool) string {
 func (f *restoreFlags) print(cmd *cobra.Command, r restoreResult) error {
 	nodefiles.NoteRootOwner(cmd, f.dir)
 	warnOfDefaultAddress(cmd, f.self, f.readOnly)
-	switch {
-	case f.readOnly: // the new cluster assigns no offsets
-	case r.FeatureLevel < ops.ArchiveLevel:
-		warnOfUnrecordedOffsets(cmd)
-	default:
+	noteRaisedLevel(cmd, r.RaisedFrom)
+	if !f.readOnly { // a read-only cluster assigns no offsets
 		warnOfOwnOffsets(cmd)
 	}
 	next, omitted := ServeLine(cmd.Flags(), f.dir, f.self, f.readOnly)

@@ -1,10 +1,13 @@
 package main
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"os"
+	"reflect"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -20,70 +23,82 @@ import (
 
 func TestReleasedKeys(t *testing.T) {
 	t.Parallel()
-	var lines []string
+	names := releases.Names{}
 	for _, k := range config.Keys {
-		lines = append(lines, k.Name+" "+k.Type())
+		names.Add(k.Name, k.Type(), k.Env(), "--"+k.Flag())
 	}
-	releases.List{File: "keys.txt", Lines: lines, Cure: "Restore the key with its type. A new name can be a second key."}.Check(t)
-}
-
-func TestReleasedEnvironment(t *testing.T) {
-	t.Parallel()
-	lines := []string{
+	names.Add("other environment variables",
 		config.FileEnv, config.EndpointsEnv, config.CAFileEnv, config.CertFileEnv, config.KeyFileEnv,
-		config.UserEnv, config.PasswordFileEnv, config.TokenFileEnv, config.ProfileEnv,
-	}
-	for _, k := range config.Keys {
-		lines = append(lines, k.Env())
-	}
-	releases.List{File: "environment.txt", Lines: lines, Cure: "Keep reading the variable, or restore its key."}.Check(t)
+		config.UserEnv, config.PasswordFileEnv, config.TokenFileEnv, config.ProfileEnv)
+	names.Check(t, "keys.txt")
 }
 
 func TestReleasedCommands(t *testing.T) {
 	t.Parallel()
 	root := rootCommand()
 	root.InitDefaultVersionFlag()
-	releases.List{
-		File: "commands.txt", Lines: commandLines(root),
-		Cure: "Restore the command, alias or flag with its type. It may be hidden from the help.",
-	}.Check(t)
+	names := releases.Names{}
+	addCommandNames(names, root)
+	names.Check(t, "commands.txt")
 }
 
-// commandLines lists c and the commands below it, with their aliases and flags.
-func commandLines(c *cobra.Command) []string {
+// addCommandNames adds c and its subcommands with their aliases and flags, except for those that --help-all omits.
+func addCommandNames(names releases.Names, c *cobra.Command) {
+	if c.Hidden {
+		return
+	}
 	path := c.CommandPath()
-	lines := []string{path}
+	names.Add(path)
 	for _, alias := range c.Aliases {
-		lines = append(lines, path+", alias "+alias)
+		names.Add(path, "alias "+alias)
+	}
+	hasEveryKey := !slices.ContainsFunc(config.Keys, func(k config.Key) bool { return c.Flag(k.Flag()) == nil })
+	if hasEveryKey {
+		names.Add(path, "every key")
 	}
 	addFlag := func(f *pflag.Flag) {
-		if c.HasParent() && (f.Name == "help" || f.Name == "help-all") {
-			return // they are listed once, for the root
+		isListedForRoot := c.HasParent() && (f.Name == "help" || f.Name == "help-all")
+		if f.Hidden || isListedForRoot {
+			return
 		}
-		lines = append(lines, fmt.Sprintf("%s --%s %s", path, f.Name, f.Value.Type()))
 		if f.Shorthand != "" {
-			lines = append(lines, fmt.Sprintf("%s --%s, shorthand -%s", path, f.Name, f.Shorthand))
+			names.Add(path, "-"+f.Shorthand+" for --"+f.Name)
+		}
+		switch {
+		case !config.IsKeyFlag(f):
+			names.Add(path, "--"+f.Name+" "+f.Value.Type())
+		case !hasEveryKey:
+			names.Add(path, "--"+f.Name) // keys.txt has the type
 		}
 	}
 	c.LocalFlags().VisitAll(addFlag)
 	c.InheritedFlags().VisitAll(addFlag)
-	for _, below := range c.Commands() {
-		lines = append(lines, commandLines(below)...)
+	for _, subcommand := range c.Commands() {
+		addCommandNames(names, subcommand)
 	}
-	return lines
 }
 
+// An operation's route is listed with its Go method, and with the method's request and response types.
 func TestReleasedRoutes(t *testing.T) {
 	t.Parallel()
 	var document struct{ Paths map[string]map[string]any }
 	require.NoError(t, json.Unmarshal(api.OpenAPI(), &document))
-	var lines []string
-	for path, methods := range document.Paths {
-		for method := range methods {
-			lines = append(lines, path+" "+strings.ToUpper(method))
+	goMethods := map[string]reflect.Method{}
+	for m := range reflect.TypeFor[*api.Embedded]().Methods() {
+		if m.Type.IsVariadic() && m.Type.NumIn() == 4 { // the receiver, the context, the request and the options
+			goMethods["/v1/"+strings.ToLower(m.Name)] = m
 		}
 	}
-	releases.List{File: "routes.txt", Lines: lines, Cure: "Keep serving the route beside its successor."}.Check(t)
+	names := releases.Names{}
+	for path, methods := range document.Paths {
+		for method := range methods {
+			names.Add(path, strings.ToUpper(method))
+		}
+		if m, ok := goMethods[strings.ReplaceAll(path, "-", "")]; ok {
+			names.Add(path, m.Name+"("+m.Type.In(2).String()+") "+m.Type.Out(0).String())
+		}
+	}
+	names.Check(t, "routes.txt")
 }
 
 var (
@@ -98,20 +113,25 @@ func TestReleasedMetrics(t *testing.T) {
 	t.Parallel()
 	page, err := os.ReadFile("../../docs/metrics.md")
 	require.NoError(t, err)
-	var lines []string
+	names := releases.Names{}
 	for _, row := range metricRow.FindAllStringSubmatch(string(page), -1) {
-		lines = append(lines, row[1], row[1]+" is a "+row[2])
+		if strings.HasPrefix(row[1], "cpnode_hashicorp_raft_") {
+			continue // the manual states that these metrics may change with the library
+		}
+		names.Add(row[1], row[2])
 		for label := range strings.FieldsSeq(row[3]) {
-			lines = append(lines, row[1]+" has the label "+strings.Trim(label, "`,"))
+			names.Add(row[1], "label "+strings.Trim(label, "`,"))
 		}
 	}
 	for _, paragraph := range workerMetrics.FindAllString(string(page), -1) {
-		lines = append(lines, metricName.FindAllString(paragraph, -1)...)
+		for _, name := range metricName.FindAllString(paragraph, -1) {
+			names.Add(name)
+		}
 	}
-	releases.List{File: "metrics.txt", Lines: lines, Cure: "Keep exporting the metric as it was, and run make docs."}.Check(t)
+	names.Check(t, "metrics.txt")
 }
 
-var apiVersionsRow = regexp.MustCompile(`(?m)^\| (\d+) \| (\w+) \| (\d+) to (\d+) \|`)
+var apiVersionsRow = regexp.MustCompile(`(?m)^\| (\d+) \| (\w+) \| (\d+)(?: to (\d+))? \|`)
 
 // TestAPIVersionsPage compares the page with the broker's table, which is not exported.
 func TestReleasedKafkaVersions(t *testing.T) {
@@ -123,11 +143,11 @@ func TestReleasedKafkaVersions(t *testing.T) {
 		require.NoError(t, err)
 		return n
 	}
-	var lines []string
+	names := releases.Names{}
 	for _, row := range apiVersionsRow.FindAllStringSubmatch(string(page), -1) {
-		for version := number(row[3]); version <= number(row[4]); version++ {
-			lines = append(lines, fmt.Sprintf("%s (key %s) version %02d", row[2], row[1], version))
+		for version := number(row[3]); version <= number(cmp.Or(row[4], row[3])); version++ {
+			names.Add(row[2]+" (key "+row[1]+")", fmt.Sprintf("v%02d", version))
 		}
 	}
-	releases.List{File: "kafka.txt", Lines: lines, Cure: "Keep serving the version, and run make docs."}.Check(t)
+	names.Check(t, "kafka.txt")
 }

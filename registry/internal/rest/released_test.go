@@ -7,11 +7,11 @@ import (
 )
 
 func TestReleasedRoutes(t *testing.T) {
-	var lines []string
+	names := releases.Names{}
 	for path, handlers := range routes {
 		for method := range handlers {
-			lines = append(lines, path+" "+method)
+			names.Add(path, method)
 		}
 	}
-	releases.List{File: "registry-routes.txt", Lines: lines, Cure: "Keep serving the route beside its successor."}.Check(t)
+	names.Check(t, "registry-routes.txt")
 }

@@ -1,5 +1,5 @@
-// Package releases reads and writes test/testdata/releases, which has a folder for each release: lists of the names that
-// it added, and data that it stored. Tests compare the checkout with them. docs/releasing.md describes the procedure.
+// Package releases reads and writes test/testdata/releases, which has the data that each release stored, and the documented
+// names of the previous release. Tests compare the checkout with them. docs/releasing.md describes the procedure.
 package releases
 
 import (

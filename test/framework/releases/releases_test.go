@@ -2,28 +2,17 @@ package releases
 
 import (
 	"encoding/json"
-	"os"
-	"path/filepath"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 )
 
-func TestListsOnlyGrow(t *testing.T) {
-	dir := t.TempDir()
-	add := func(version string, lines ...string) []string {
-		l := List{File: "keys.txt", Lines: lines}
-		folder := filepath.Join(dir, version)
-		require.NoError(t, os.MkdirAll(folder, 0o700))
-		l.add(t, folder, l.released(t, dir))
-		return readLines(t, filepath.Join(folder, l.File))
-	}
-	require.Equal(t, []string{"a", "b"}, add("1.0.0", "b", "a", "b"))
-	require.Equal(t, []string{"c"}, add("1.1.0", "a", "b", "c"))
-	require.Equal(t, []string{"c", "d"}, add("1.1.0", "d"))
-
-	l := List{File: "keys.txt", Lines: []string{"b", "c", "e"}}
-	require.Equal(t, []string{"1.0.0/keys.txt: a", "1.1.0/keys.txt: d"}, l.gone(l.released(t, dir)))
+func TestNames(t *testing.T) {
+	const content = "a\nb: x, y\nc: x\n"
+	require.Equal(t, content, Names{"c": {"x"}, "b": {"y", "x", "y"}, "a": nil}.format())
+	released := parseNames(content)
+	require.Empty(t, Names{"a": {"new"}, "b": {"y", "x"}, "c": {"x"}, "new": nil}.missing(released))
+	require.Equal(t, []string{"a", "b: y"}, Names{"b": {"x"}, "c": {"x"}}.missing(released))
 }
 
 func TestDifference(t *testing.T) {

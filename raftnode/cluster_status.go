@@ -33,9 +33,9 @@ type MemberStatus struct {
 	FeatureLevel                         uint64        // the highest that it supports
 	DiskFreeBytes                        int64         // -1 when unknown
 	Problem                              string        // why it is unreachable, stopped, lagging or not eligible to lead
-	ProblemCode                          string        // identifies Problem or a wrong store; a release before 0.8.0 reports no code
+	ProblemCode                          string        // identifies Problem or a wrong store
 	Store                                StoreReport   // from its last response
-	Release                              string        // empty before 0.7.0
+	Release                              string
 	CatchUp                              CatchUp
 }
 

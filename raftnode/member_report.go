@@ -29,17 +29,17 @@ type nodeReport struct {
 	AppliedIndex uint64        `json:"applied_index"`
 	FeatureLevel uint64        `json:"feature_level"` // the highest that it supports
 	ClockMs      int64         `json:"clock_ms"`
-	SteadyMs     *int64        `json:"steady_ms,omitempty"` // time since its clock last jumped; older releases omit it
+	SteadyMs     int64         `json:"steady_ms"` // time since its clock last jumped
 	DiskFree     int64         `json:"disk_free_bytes"`
 	Unfit        unfitKind     `json:"unfit,omitempty"`       // why it should not be the leader
 	Unread       bool          `json:"unread,omitempty"`      // it has no readers: see readActivity
 	Checkpoints  []checkpoint  `json:"checkpoints,omitempty"` // its most recent state digests
 
-	CutOff *cutOff `json:"cut_off,omitempty"` // older releases omit it
+	CutOff *cutOff `json:"cut_off,omitempty"`
 
-	ProblemCode problem.Code `json:"problem_code,omitempty"` // identifies Problem; releases before 0.8.0 omit it
+	ProblemCode problem.Code `json:"problem_code,omitempty"` // identifies Problem
 
-	Release       string        `json:"release,omitempty"`           // releases before 0.7.0 omit it
+	Release       string        `json:"release,omitempty"`
 	TypicalAppend time.Duration `json:"typical_append_ns,omitempty"` // to its raft log; 0 if unknown
 
 	Store      StoreReport `json:"object_store,omitzero"`
@@ -54,13 +54,9 @@ type nodeReport struct {
 	Caller membershipStatus `json:"caller,omitempty"`
 }
 
-// stableFor returns the time since the node's clock last jumped. The clock of an older release, which does not report
-// that, is trusted.
+// stableFor returns the time since the node's clock last jumped.
 func (r *nodeReport) stableFor() time.Duration {
-	if r.SteadyMs == nil {
-		return maxGraceWait
-	}
-	return time.Duration(*r.SteadyMs) * time.Millisecond
+	return time.Duration(r.SteadyMs) * time.Millisecond
 }
 
 // server is one member of raft's configuration, as it appears in a nodeReport.
@@ -94,7 +90,6 @@ const (
 func (n *Node) report(from peer.Party) *nodeReport {
 	_, leader := n.raft.LeaderWithID()
 	clock, steady, _ := n.wallClock.Read()
-	steadyMs := steady.Milliseconds()
 	r := &nodeReport{
 		Party:        n.self(),
 		HTTPAddr:     n.config.HTTPAdvertise,
@@ -108,7 +103,7 @@ func (n *Node) report(from peer.Party) *nodeReport {
 		AppliedIndex: n.fsm.Applied(),
 		FeatureLevel: n.config.featureLevel,
 		ClockMs:      clock,
-		SteadyMs:     &steadyMs,
+		SteadyMs:     steady.Milliseconds(),
 		DiskFree:     diskFree(n.config.DataDir),
 		Peers:        n.config.Peers,
 		Caller:       n.membershipOf(from),

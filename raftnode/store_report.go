@@ -19,13 +19,10 @@ type StoreReport struct {
 	// Token is the content of the node's marker object in the store; empty until that has been written, and the node has found
 	// that the store is the cluster's. Brokers trust a store that has it.
 	Token string `json:"token,omitempty"`
-	// UnconfirmedToken stands in for Token until then, for the comparison between nodes. It is a field of its own so that a
-	// leader of an earlier release does not pass it on to brokers.
+	// UnconfirmedToken stands in for Token until then, for the comparison between nodes. It is a separate field so that the
+	// leader does not pass it on to brokers.
 	UnconfirmedToken string `json:"unconfirmed_token,omitempty"`
-	// HasClaim, Agreeing and StartedMs say whether the store held the cluster's claim at this node's start, how many other nodes
-	// used it then, and when that was. Nodes up to release 0.6.0 decide by them which of two different stores is the right one.
-	HasClaim  bool  `json:"has_claim,omitempty"`
-	Agreeing  int   `json:"agreeing,omitempty"`
+	// StartedMs is when this node started. It is 0 if the node has no store that other nodes could share.
 	StartedMs int64 `json:"started_ms,omitempty"`
 }
 

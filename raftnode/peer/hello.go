@@ -82,10 +82,10 @@ type Hello struct {
 	Party
 	// Want is the server that the dialer intends to reach. Empty means any node, which is allowed only for KindControl.
 	Want raft.ServerID `json:"want,omitempty"`
-	// TrimsSecret asks for the shared secret without its file's byte-order mark. Earlier releases count the mark as
-	// part of the secret and ignore this field, so the dialer accepts a MAC of either form.
+	// TrimsSecret is set by every dialer that has a shared secret. Without it, an acceptor of release 0.8.0 counts the
+	// byte-order mark of its file as part of the secret.
 	TrimsSecret bool `json:"trims_secret,omitempty"`
-	// Compresses offers to compress the connection after the handshake. Releases before 0.8.0 ignore the offer.
+	// Compresses offers to compress the connection after the handshake.
 	Compresses bool `json:"compresses,omitempty"`
 }
 
@@ -183,16 +183,14 @@ func mac(secret []byte, who string, helloFrame, answerFrame []byte) []byte {
 	return h.Sum(nil)
 }
 
-// readMAC reads a MAC, and returns the one of secrets that produces it. It returns an error if none does.
-func readMAC(r io.Reader, who string, helloFrame, answerFrame []byte, secrets ...[]byte) ([]byte, error) {
+// readMAC reads a MAC, and returns an error unless secret produces it.
+func readMAC(r io.Reader, who string, helloFrame, answerFrame, secret []byte) error {
 	got := make([]byte, sha256.Size)
 	if _, err := io.ReadFull(r, got); err != nil {
-		return nil, fmt.Errorf("shared secret authentication: %w", err)
+		return fmt.Errorf("shared secret authentication: %w", err)
 	}
-	for _, secret := range secrets {
-		if hmac.Equal(got, mac(secret, who, helloFrame, answerFrame)) {
-			return secret, nil
-		}
+	if !hmac.Equal(got, mac(secret, who, helloFrame, answerFrame)) {
+		return errors.New("the shared secrets differ")
 	}
-	return nil, errors.New("the shared secrets differ")
+	return nil
 }

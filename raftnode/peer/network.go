@@ -188,9 +188,6 @@ func (nw *Network) acceptHandshake(raw net.Conn) (net.Conn, Kind, Party, error) 
 		return fail(fmt.Errorf("hello: %w", err))
 	}
 	secret := nw.options.Security.sharedSecret(conn)
-	if secret != nil && from.TrimsSecret {
-		secret = trimmed(secret)
-	}
 	response := helloResponse{Party: nw.options.Self(), Verdict: nw.verdict(head, from, secret), Compresses: from.Compresses}
 	if err := nw.sendHelloResponse(conn, from, response, helloFrame, secret); err != nil {
 		return fail(err)
@@ -242,7 +239,7 @@ func (nw *Network) sendHelloResponse(conn net.Conn, from *Hello, response helloR
 	if !useSecret {
 		return nil
 	}
-	if _, err := readMAC(conn, macDialer, helloFrame, answerFrame, secret); err != nil {
+	if err := readMAC(conn, macDialer, helloFrame, answerFrame, secret); err != nil {
 		return fmt.Errorf("node %q: %w", from.NodeID, err)
 	}
 	return nil
@@ -301,7 +298,7 @@ func (nw *Network) dialHandshake(raw net.Conn, kind Kind, want raft.ServerID) (n
 		return fail(err)
 	}
 	if secret != nil {
-		if secret, err = readMAC(conn, macAcceptor, helloFrame, answerFrame, trimmed(secret), secret); err != nil {
+		if err := readMAC(conn, macAcceptor, helloFrame, answerFrame, secret); err != nil {
 			return fail(err)
 		}
 		if _, err := conn.Write(mac(secret, macDialer, helloFrame, answerFrame)); err != nil {

@@ -88,21 +88,19 @@ func (c SecurityConfig) Open(logger *slog.Logger) (s *Security, err error) {
 	return s, nil
 }
 
-// parseSecret validates the content of the secret file, and returns it without surrounding white space.
+// parseSecret validates the content of the secret file, and returns it without a byte-order mark and surrounding
+// white space.
 func (s *Security) parseSecret(contents [][]byte, _ bool) ([]byte, error) {
-	secret := bytes.TrimSpace(contents[0]) // a byte-order mark is kept for peers of earlier releases: see trimmed
-	if len(trimmed(secret)) == 0 {
+	content := bytes.TrimSpace(contents[0])
+	secret := []byte(textfile.Value(string(content)))
+	if len(secret) == 0 {
 		return nil, fmt.Errorf("%s %w: at least %d bytes are required", s.config.SecretFile, textfile.ErrEmpty, minSecret)
 	}
-	if len(secret) < minSecret {
-		return nil, fmt.Errorf("%s contains %d bytes, at least %d are required", s.config.SecretFile, len(secret), minSecret)
+	if len(content) < minSecret {
+		return nil, fmt.Errorf("%s contains %d bytes, at least %d are required", s.config.SecretFile, len(content), minSecret)
 	}
 	return secret, nil
 }
-
-// trimmed returns the secret without a byte-order mark. Two nodes use this form if both support it: see
-// Hello.TrimsSecret.
-func trimmed(secret []byte) []byte { return []byte(textfile.Value(string(secret))) }
 
 // TakesPlain reports whether connections without TLS are accepted.
 func (c SecurityConfig) TakesPlain() bool {

@@ -206,12 +206,7 @@ func TestSecretFileWithByteOrderMark(t *testing.T) {
 	dial(clean, saved.Addr())
 	dial(saved, clean.Addr())
 
-	// Earlier releases count the mark, and do not ask for trimming.
-	earlier := greetAs(t, saved, newNonce())
-	_, err := readMAC(earlier, macAcceptor, earlier.helloFrame, earlier.answerFrame, []byte(marked))
-	require.NoError(t, err)
-
-	_, err = NewSecurity(TLSFiles{}, certs.SecretFile(t, "\ufeff\r\n"), slog.New(slog.DiscardHandler))
+	_, err := NewSecurity(TLSFiles{}, certs.SecretFile(t, "\ufeff\r\n"), slog.New(slog.DiscardHandler))
 	require.ErrorContains(t, err, "is empty")
 }
 

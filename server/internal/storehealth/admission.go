@@ -148,7 +148,7 @@ func (a *nodeAdmission) run(ctx context.Context) {
 		pause := confirmPause
 		if isCertain || repeats >= confirmations {
 			current = next
-			a.publish(current, found)
+			a.publish(current)
 			pause = a.pauseIn(current.state)
 		}
 		sleep.For(ctx, pause)
@@ -179,14 +179,9 @@ func (a *nodeAdmission) pauseIn(state admissionState) time.Duration {
 	return a.Interval
 }
 
-// publish stores the node's admission state, and adds the findings of the last survey to the report that other nodes read.
-func (a *nodeAdmission) publish(current admission, found *survey) {
-	a.update(func() {
-		a.setAdmission(current)
-		// Nodes of release 0.6.0 and older use these fields to rank their own store. Agreeing counts the nodes whose markers were found.
-		a.report.Agreeing = len(found.sharing)
-		a.report.HasClaim = found.hasClaim
-	})
+// publish stores the node's admission state.
+func (a *nodeAdmission) publish(current admission) {
+	a.update(func() { a.setAdmission(current) })
 }
 
 // survey requests the other nodes' reports and looks for their markers in this node's store. Unless all markers are found, survey also

@@ -36,8 +36,7 @@ const (
 // question is the look-up request that the leader sends to the nodes. Nodes of different releases exchange it as JSON.
 type question struct {
 	api.LookUpObjectRequest
-	// Witness, if set, is the only node that performs the look-up, using a listing. Release 0.7.0 ignores the field, and sends another
-	// HEAD.
+	// Witness, if set, is the only node that performs the look-up, using a listing.
 	Witness string `json:"witness,omitempty"`
 }
 

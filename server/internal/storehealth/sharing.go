@@ -155,7 +155,7 @@ func (s *sharing) record(response *api.LookUpObjectResponse) {
 	}
 }
 
-// lookUp has the leader look up an object. The response is empty if the request fails, for example under a 0.6.0 leader.
+// lookUp has the leader look up an object. The response is empty if the request fails.
 func lookUp(ctx context.Context, plane Plane, r *api.LookUpObjectRequest) *api.LookUpObjectResponse {
 	ctx, cancel := context.WithTimeout(ctx, lookUpTimeout+outlier.RoundEvery)
 	defer cancel()

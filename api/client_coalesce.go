@@ -23,7 +23,7 @@ const (
 	coalesceAbove = 8
 	// coalesceMaxBytes is the largest body that is queued. For a larger one, the overhead of a request is negligible.
 	coalesceMaxBytes = 16 << 10
-	// coalescePause is how long a node gets only single commits after it has rejected a combined request, as older releases do.
+	// coalescePause is how long a node gets only single commits after it has rejected a combined request as too large.
 	coalescePause = time.Minute
 )
 
@@ -163,7 +163,7 @@ func (c *Client) sendCoalesced(endpoint int, queued []*queuedCommit) {
 // commits. None was executed then, so each can be sent on its own.
 func (g *coalescer) needsSingleCommits(err error) bool {
 	switch protocol.CodeOf(err) {
-	case ops.UnknownOperation, ops.UnsupportedFeatureLevel, ops.RequestTooLarge:
+	case ops.RequestTooLarge:
 		g.mu.Lock()
 		defer g.mu.Unlock()
 		g.rejectedAt = time.Now()

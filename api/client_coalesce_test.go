@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/cpnode/cpnode/api/internal/protocol"
 	"github.com/cpnode/cpnode/api/wire"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/test/framework/simtime"
@@ -28,9 +29,9 @@ func TestCommitsThatComeAtOnceShareARequest(t *testing.T) {
 		"msgpack":        {format: wire.Msgpack},
 		"one is refused": {spoil: func(r *ops.CommitFileRequest) { r.ObjectKey = "" }},
 		"one is garbled": {spoil: func(r *ops.CommitFileRequest) { r.Batches[0].Partition = -1 }},
-		"an older node": {together: func(node http.Handler, w http.ResponseWriter, r *http.Request) {
-			r.URL.Path += "-unknown"
-			node.ServeHTTP(w, r)
+		"too large": {together: func(_ http.Handler, w http.ResponseWriter, _ *http.Request) {
+			w.Header().Set(protocol.HeaderNode, "n1")
+			send(w, wire.JSON, errorResponse(wire.JSON, nil, ops.Errorf(ops.RequestTooLarge, "body: too many bytes")))
 		}},
 		"the answer is lost": {together: func(node http.Handler, _ http.ResponseWriter, r *http.Request) {
 			node.ServeHTTP(httptest.NewRecorder(), r)

@@ -6,7 +6,6 @@ import (
 
 	"github.com/cpnode/cpnode/api/internal/protocol"
 	"github.com/cpnode/cpnode/internal/net/compression"
-	"github.com/cpnode/cpnode/ops"
 )
 
 // The calls of a Remote are compressed in both directions, because they often cross zones. Commits and their responses shrink to a
@@ -14,7 +13,7 @@ import (
 
 // compressRequest returns the body to send for a call, and whether that body is compressed.
 func (c *Client) compressRequest(cl *call) (body []byte, isCompressed bool) {
-	if c.remote == nil || c.remote.FeatureLevel() < ops.CompressedRequestsLevel {
+	if c.remote == nil {
 		return cl.body, false
 	}
 	if compressed, ok := c.remote.compressor.Append(nil, cl.body); ok {
@@ -24,7 +23,7 @@ func (c *Client) compressRequest(cl *call) (body []byte, isCompressed bool) {
 }
 
 // acceptCompressed requests a compressed response for a Remote. It also sends the broker's zone, because only cross-zone traffic is
-// billed. Nodes of earlier releases compress only find-batches, or nothing.
+// billed.
 func (c *Client) acceptCompressed(req *http.Request) {
 	if c.remote == nil {
 		return

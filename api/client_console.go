@@ -26,14 +26,7 @@ func (c *Client) ClientProblems(ctx context.Context) (*console.ClientProblems, e
 
 // VisibleGroup returns all members of a group, as the web UI shows them to the client's user.
 func (c *Client) VisibleGroup(ctx context.Context, id string) (*console.Group, error) {
-	// The first request is one that nodes of release 0.6.0 accept too.
-	r := &console.GroupRequest{GroupID: id}
-	g, err := askConsole[console.Group](ctx, c, "group", raftnode.Linearizable, r)
-	if err != nil || len(g.Members) >= g.MemberCount {
-		return g, err
-	}
-	r.AllMembers = true
-	return askConsole[console.Group](ctx, c, "group", raftnode.Linearizable, r)
+	return askConsole[console.Group](ctx, c, "group", raftnode.Linearizable, &console.GroupRequest{GroupID: id, AllMembers: true})
 }
 
 // CheckGroupConfig returns an error with the code InvalidRequest if a node's broker would reject a change of a group's config.

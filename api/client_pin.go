@@ -35,8 +35,7 @@ func (p *pin) setCluster(cluster string) {
 	p.cluster = cmp.Or(p.cluster, cluster)
 }
 
-// addClusterID adds the cluster's id to a request. It goes into the query, because a node of an earlier release rejects an unknown
-// parameter, whereas it would ignore a header and execute the call.
+// addClusterID adds the cluster's id to the query of a request.
 func (p *pin) addClusterID(req *http.Request) {
 	if cluster := p.clusterID(); cluster != "" {
 		req.URL.RawQuery = strings.TrimSuffix(protocol.ParamCluster+"="+cluster+"&"+req.URL.RawQuery, "&")
@@ -72,7 +71,7 @@ func (p *pin) checkResponse(resp *http.Response, endpoint int) error {
 	case own == "" || resp.Header.Get(protocol.HeaderNode) == "":
 		return nil
 	case theirs == "":
-		return tooOldNode(host)
+		return fmt.Errorf("the response of %s does not identify its cluster; check the endpoints", host)
 	case theirs == noCluster:
 		return fmt.Errorf("the node at %s is not part of a cluster yet", host)
 	case theirs != own:
@@ -86,9 +85,4 @@ func (p *pin) checkResponse(resp *http.Response, endpoint int) error {
 		p.clocks[endpoint] = clock
 	}
 	return nil
-}
-
-func tooOldNode(host string) error {
-	return fmt.Errorf("%w: the node at %s does not support stateless brokers; upgrade all nodes, then run cpnode cluster upgrade",
-		errTooOld, host)
 }

@@ -166,19 +166,8 @@ type ScrubStatus struct {
 	IsBehind     bool     `json:"behind,omitzero" doc:"The lag is over a quarter of the period, and over ten minutes."`
 }
 
-// findings omits the objects if isListed, because the list of objects has them. A leader before release 0.8.0 has no such list.
-func (s *ScrubStatus) findings(isListed bool) (found []Finding) {
-	if s.Damaged > 0 && !isListed {
-		var causes []string
-		for _, d := range s.First {
-			causes = append(causes, d.String())
-		}
-		count := words.Counted(s.Damaged, "object")
-		if s.HasMore {
-			count = "more than " + count
-		}
-		found = append(found, newFinding(problem.ObjectsLost, count, strings.Join(causes, ". ")))
-	}
+// findings omits the lost objects, which [ObjectsStatus] reports.
+func (s *ScrubStatus) findings() (found []Finding) {
 	if s.IsBehind {
 		cause := "it cannot read everything within its period"
 		if s.Problem != "" {

@@ -226,9 +226,6 @@ func (e *Embedded) dispatch(
 	if err := wire.Check(req); err != nil {
 		return nil, Info{}, protocol.RefusedField(err)
 	}
-	if report, ok := req.(*ReportHealthRequest); ok {
-		req = report.atLevel(e.FeatureLevel())
-	}
 	if !e.mustForward(op, read) {
 		response, info, err := e.run(ctx, identity, op, req, read)
 		// If this node has lost leadership meanwhile, nothing was executed, and the call goes on to the new leader.

@@ -31,7 +31,7 @@ func (e *Embedded) audit(
 		event.Resource = cmp.Or(e.describeOutcome(ctx, req, response), resources)
 		event.Details = describeRequest(req)
 		event.Outcome = outcomeOf(response, err)
-	// A node that does not know its feature level yet forwards its own calls as anonymous ones without an address.
+	// A node of release 0.8.0 that has no state yet forwards its own calls as anonymous ones without an address.
 	case identity.Kind != access.Node && (identity.Kind != access.Anonymous || identity.Host.IsValid()):
 		// Brokers commit all day. But the log must show if somebody else does, or rewrites a group's offsets.
 		event.Routine = true

@@ -33,8 +33,6 @@ type feed struct {
 	added []ops.LogRef
 	// more is set when events are left for the next frame.
 	more bool
-	// lacksGroups is set for a broker that does not know ACLs for groups.
-	lacksGroups bool
 	// lacksKeys is set while the broker has been sent no keys of the OAuth provider.
 	lacksKeys bool
 }
@@ -119,9 +117,6 @@ func (f *feed) addAccess(tx *store.ReadTx, frame *feedFrame, always bool) error 
 		return err
 	}
 	snapshot, err := f.embedded.guard.Snapshot(tx)
-	if err == nil && f.lacksGroups {
-		err = removeGroupACLs(snapshot)
-	}
 	f.accessVersion = row.Version
 	f.lacksKeys = snapshot.OAuthKeys == nil
 	frame.Access = jsonText(snapshot)

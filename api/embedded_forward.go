@@ -29,11 +29,7 @@ func leaderChanged(op *operation, read raftnode.ReadOptions, err error) bool {
 
 // forwardRequest encodes a request, forwards it to the leader, and decodes the response.
 func (e *Embedded) forwardRequest(ctx context.Context, identity *access.Identity, op *operation, req ops.Request) (any, Info, error) {
-	format := wire.Msgpack
-	// From feedLevel on, every possible leader also decodes MsgpackRaw, which is faster.
-	if e.node.FeatureLevel() >= feedLevel {
-		format = wire.MsgpackRaw
-	}
+	const format = wire.MsgpackRaw
 	body, err := wire.Append(format, nil, req)
 	if err != nil {
 		return nil, Info{}, protocol.RefusedField(err)
@@ -53,17 +49,10 @@ func (e *Embedded) forwardRequest(ctx context.Context, identity *access.Identity
 // commit-files during which the receiver loses leadership: see commitOne.
 func (e *Embedded) forward(ctx context.Context, c *wireCall) (wireResponse, error) {
 	version := byte(forwardWithCaller)
-	// The leader may run a release without users, and would execute anything. So this node checks the permission.
-	if e.node.FeatureLevel() < ops.AccessLevel {
-		version = forwardVersion
-		if err := e.requireClusterPermission(c.identity, c.op.need, c.op.name); err != nil {
-			return wireResponse{}, e.retriableIfStale(err)
-		}
-	}
-	if c.op.name == findBatchesName && e.node.FeatureLevel() >= ops.InlineCompressionLevel {
+	if c.op.name == findBatchesName {
 		version = forwardAcceptsCompressed
 	}
-	if c.fromBroker && c.op.write && e.node.FeatureLevel() >= relayLevel {
+	if c.fromBroker && c.op.write {
 		version = forwardFromBroker
 	}
 	const roomForHead = 128

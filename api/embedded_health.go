@@ -63,7 +63,8 @@ func (r *ReportHealthRequest) reporter() reporter {
 
 // process is the reporter as it is now, apart from what only the state knows.
 func (r *healthReport) process() outlier.Process {
-	p := outlier.Process{Evidence: r.evidence().Later(time.Since(r.at)), HandsOver: r.handsOver(), Out: r.Withdrawn}
+	evidence := outlier.Evidence{Rounds: r.Rounds, Stuck: time.Duration(r.StuckMs) * time.Millisecond}
+	p := outlier.Process{Evidence: evidence.Later(time.Since(r.at)), HandsOver: r.HandsOver, Out: r.Withdrawn}
 	p.Stale = r.Cause == CauseStaleState
 	p.Slow = r.Cause == CauseObjectStoreSlow
 	if r.IsNode {
@@ -96,7 +97,7 @@ func (b *healthBoard) add(r healthReport) (suspects []outlier.Process, isComplet
 		b.firstAt = now
 	}
 	b.lastAt = now
-	if r.handsOver() && r.Cause != CauseStaleState {
+	if r.HandsOver && r.Cause != CauseStaleState {
 		b.suspect = r
 	}
 	if now.Sub(b.suspect.at) < urgentTTL {
@@ -177,7 +178,7 @@ func reportHealth(ctx context.Context, e *Embedded, r *ReportHealthRequest) (*Re
 	}
 	own := healthReport{*r, time.Now()}
 	others, isComplete := e.health.add(own)
-	if r.handsOver() || r.Withdrawn {
+	if r.HandsOver || r.Withdrawn {
 		brokers, err := e.brokers(ctx)
 		if err != nil {
 			return nil, err

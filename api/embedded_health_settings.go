@@ -26,8 +26,7 @@ func glueDisagreements(reports []healthReport) []BrokerProblem {
 	return disagreements(nodes, causeGlueSettings, (*healthReport).glueSettings)
 }
 
-// omissions returns a problem for each process that lacks OAuth or the audit log, if another has it. A report without a version does
-// not say whether there is an audit log.
+// omissions returns a problem for each process that lacks OAuth or the audit log, if another has it.
 func omissions(reports []healthReport) (all []BrokerProblem) {
 	anyHasOAuth := slices.ContainsFunc(reports, func(r healthReport) bool { return len(r.OAuthSettings) > 0 })
 	anyHasAuditLog := slices.ContainsFunc(reports, func(r healthReport) bool { return r.HasAuditLog })
@@ -35,7 +34,7 @@ func omissions(reports []healthReport) (all []BrokerProblem) {
 		if anyHasOAuth && len(r.OAuthSettings) == 0 {
 			all = append(all, r.problem(causeOAuthSettings, "it has no OAuth settings and rejects every token, but others accept tokens"))
 		}
-		if anyHasAuditLog && r.Version > 0 && !r.HasAuditLog {
+		if anyHasAuditLog && !r.HasAuditLog {
 			all = append(all, r.problem(causeNoAuditLog, "its audit.log.file is not set, but others write an audit log"))
 		}
 	}

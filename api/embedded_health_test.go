@@ -1,19 +1,19 @@
 package api
 
 import (
+	"net/http"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/cpnode/cpnode/api/wire"
 	"github.com/cpnode/cpnode/internal/health/outlier"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/test/framework/simtime"
 )
 
-// The reports are those of release 0.5.0.
 func TestWorkMovesOnlyToAProcessThatIsSpared(t *testing.T) {
 	simtime.Run(t, func(t *testing.T) {
 		e := single(t, nil).embedded
@@ -33,6 +33,22 @@ func TestWorkMovesOnlyToAProcessThatIsSpared(t *testing.T) {
 		plaintext := []string{ops.ProtocolPlaintext}
 		sick := ReportHealthRequest{Name: "a", IsNode: true, BrokerID: register("a"), Listeners: plaintext, HandsOver: true}
 		sick.Cause = CauseObjectStore
+		lostFor := outlier.Quick + outlier.SickAfter
+		failing := slices.Repeat([]ProbeRound{{AgeMs: lostFor.Milliseconds(), Result: outlier.Failed}}, outlier.RoundsNeeded)
+		passing := slices.Repeat([]ProbeRound{{Result: outlier.Passed}}, outlier.RoundsNeeded)
+		for _, age := range []time.Duration{0, 0, outlier.SickAfter} {
+			passing = append(passing, ProbeRound{AgeMs: age.Milliseconds(), Large: true, Result: outlier.Passed})
+		}
+		roundsOf := func(cause string, uploaded bool) []ProbeRound {
+			switch {
+			case cause == CauseObjectStore:
+				return failing
+			case uploaded:
+				return passing
+			}
+			return nil
+		}
+		sick.Rounds = failing
 		require.Equal(t, ReportHealthResponse{Needed: true}, report(sick), "it is alone")
 		peer := ReportHealthRequest{Name: "b", IsNode: true, BrokerID: register("b"), Listeners: plaintext}
 		require.Zero(t, report(sick), "the peer reports nothing")
@@ -52,9 +68,8 @@ func TestWorkMovesOnlyToAProcessThatIsSpared(t *testing.T) {
 		} {
 			sick.Cause = test.cause
 			peer.Cause = test.peerCause
-			peer.Uploaded = test.uploaded
-			peer.Unthrottled = test.uploaded
-			peer.UploadedLarge = test.uploaded
+			sick.Rounds = roundsOf(test.cause, false)
+			peer.Rounds = roundsOf(test.peerCause, test.uploaded)
 			want := ReportHealthResponse{}
 			if test.moves {
 				want = ReportHealthResponse{HasSuccessor: true, NextLeader: "b"}
@@ -91,36 +106,11 @@ func TestANewLeaderFirstHearsFromTheWithdrawnBrokers(t *testing.T) {
 	})
 }
 
-func TestBelowLevel10AReportHasOnlyTheFieldsOfRelease050(t *testing.T) {
-	t.Parallel()
-	passed := ProbeRound{Result: outlier.Passed}
-	large := ProbeRound{Large: true, Result: outlier.Passed}
-	r := &ReportHealthRequest{Name: "a", Version: 1, HasAuditLog: true, StuckMs: 1, Rounds: []ProbeRound{passed, large, passed, passed}}
-	require.Same(t, r, r.atLevel(ops.HealthEvidenceLevel))
-	old := r.atLevel(ops.HealthLevel)
-	require.Equal(t, &ReportHealthRequest{Name: "a", Uploaded: true, Unthrottled: true, UploadedLarge: true}, old)
-	encoded, err := wire.Append(wire.JSON, nil, old)
-	require.NoError(t, err)
-	require.NotRegexp(t, "version|rounds|stuck_ms|has_audit_log", string(encoded))
-
-	r.Rounds = r.Rounds[:2]
-	require.False(t, r.atLevel(ops.HealthLevel).Uploaded, "one round may be luck")
-}
-
-func TestAStarvedBrokerOfRelease050IsComparedWithTheOthers(t *testing.T) {
+func TestTheObsoleteFlagsOfRelease080AreAccepted(t *testing.T) {
 	simtime.Run(t, func(t *testing.T) {
-		e := single(t, nil).embedded
-		probesLarge := func(r ReportHealthRequest) bool {
-			response, err := e.ReportHealth(t.Context(), &r)
-			require.NoError(t, err)
-			return response.ProbeLarge
-		}
-		starved := ReportHealthRequest{Name: "old", Starved: true}
-		require.False(t, probesLarge(starved), "all may be starved")
-		peer := ReportHealthRequest{Name: "new", Version: 1, Rounds: []ProbeRound{{Result: outlier.Passed}}}
-		require.Eventually(t, func() bool { return !probesLarge(starved) && probesLarge(peer) }, time.Minute, time.Millisecond)
-		peer.Rounds = append(peer.Rounds, ProbeRound{Large: true, Result: outlier.Passed})
-		require.Eventually(t, func() bool { return probesLarge(peer) && probesLarge(starved) }, time.Minute, time.Millisecond)
+		r := single(t, nil).post(t, "report-health",
+			`{"name":"a","version":1,"uploaded":false,"starved":false,"uploaded_large":false,"refused":false,"unthrottled":false}`)
+		require.Equal(t, http.StatusOK, r.status, "%s", r.body)
 	})
 }
 
@@ -132,7 +122,6 @@ func TestAProcessThatLacksASettingIsNoticed(t *testing.T) {
 	add(ReportHealthRequest{Name: "lacks both", Version: 1})
 	require.Empty(t, board.problems())
 	add(ReportHealthRequest{Name: "has both", Version: 1, OAuthSettings: oauth, HasAuditLog: true})
-	add(ReportHealthRequest{Name: "release 0.5.0", OAuthSettings: oauth})
 	var titles []string
 	for _, p := range board.problems() {
 		titles = append(titles, p.finding().Title)

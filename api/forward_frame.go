@@ -16,10 +16,11 @@ import (
 //
 //	| version 1 | format of the body 1 | format of the response 1 | length 1 | operation | body |
 //
-// From ops.AccessLevel on the call has version 2, and the caller between operation and body. A call of version 1 is
-// anonymous: a node that is behind, and knows nothing of users yet, cannot lend its own permissions to a client.
-// Version 3, from ops.InlineCompressionLevel on, is version 2 that accepts a response of version 2, whose body is compressed.
-// Version 4, from relayLevel on, is version 2 whose caller says that it is a broker without disks. Only writes have it.
+// Version 2 has the caller between operation and body.
+// Version 3 is version 2 that accepts a response of version 2, whose body is compressed.
+// Version 4 is version 2 whose caller says that it is a broker without disks. Only writes have it.
+// Version 1 has no caller, and is executed as an anonymous call. This release does not send version 1, but a node of release 0.8.0
+// does until that node has received the cluster's state.
 //
 // The response is parsed from its end, so that its body can be encoded in place:
 //
@@ -36,12 +37,8 @@ const (
 	forwardResponseTrailer    = 18
 )
 
-// relayLevel is the feature level from which every possible leader knows forwardFromBroker.
-const relayLevel = 9
-
-// oauthMark begins the token hash of a caller with an OAuth token, and its groups follow. Such a caller travels as a certificate,
-// whose token hash a leader before 0.5.0 ignores. A new version of the frame would have to wait for a feature level, and a follower
-// that is behind would then leave out the groups, and with them their denials.
+// oauthMark begins the token hash of a caller with an OAuth token, and its groups follow. Such a caller travels with the kind of a
+// certificate.
 const oauthMark = "oauth"
 
 var errForwardFrame = errors.New("forwarded frame is truncated or has an unsupported version")

@@ -52,11 +52,8 @@ func TestFollowersForward(t *testing.T) {
 // forwardCounter counts the bytes of the responses to forwarded calls.
 type forwardCounter struct {
 	Node
-	level    uint64
 	received int
 }
-
-func (n *forwardCounter) FeatureLevel() uint64 { return n.level }
 
 func (n *forwardCounter) Forward(ctx context.Context, call []byte) ([]byte, error) {
 	frame, err := n.Node.Forward(ctx, call)
@@ -73,14 +70,12 @@ func TestForwardedInlineRecordsAreCompressed(t *testing.T) {
 		_, err = follower.embedded.CommitFile(t.Context(), &ops.CommitFileRequest{ObjectKey: "a", FileSize: int64(len(content)),
 			Bytes: ops.Bytes(content), Batches: []ops.CommitBatch{ops.PlainBatch(testTopic, 0, 1).At(0, int64(len(content)))}})
 		require.NoError(t, err)
-		for _, level := range []uint64{ops.InlineCompressionLevel - 1, ops.InlineCompressionLevel} {
-			counter := &forwardCounter{Node: follower.node, level: level}
-			found, err := NewEmbedded(counter, EmbeddedConfig{}).FindBatches(t.Context(),
-				&ops.FindBatchesRequest{Inline: true, Requests: []ops.FindBatches{{TopicID: testTopic}}})
-			require.NoError(t, err)
-			require.Equal(t, ops.Content(content), found.Responses[0].Batches[0].Bytes)
-			require.Equal(t, level == ops.InlineCompressionLevel, counter.received < len(content)/10, counter.received)
-		}
+		counter := &forwardCounter{Node: follower.node}
+		found, err := NewEmbedded(counter, EmbeddedConfig{}).FindBatches(t.Context(),
+			&ops.FindBatchesRequest{Inline: true, Requests: []ops.FindBatches{{TopicID: testTopic}}})
+		require.NoError(t, err)
+		require.Equal(t, ops.Content(content), found.Responses[0].Batches[0].Bytes)
+		require.Less(t, counter.received, len(content)/10)
 	})
 }
 

@@ -1,7 +1,6 @@
 package api
 
 import (
-	"encoding/json"
 	"net/http"
 	"net/http/httptest"
 	"testing"
@@ -40,7 +39,7 @@ func TestLeaderAuthorizesAnOAuthCallerByItsNameAndGroups(t *testing.T) {
 			{"ada", oauth.GroupsOf("staff"), ops.Unauthenticated}, // the follower did not know the user yet
 		} {
 			by := &access.Identity{Kind: access.ByOAuth, Name: c.name, Groups: c.groups, Port: access.PortHTTP}
-			require.EqualValues(t, access.ByCertificate, appendCaller(nil, by)[0], "a leader of an earlier release knows no later kind")
+			require.EqualValues(t, access.ByCertificate, appendCaller(nil, by)[0], "a leader of release 0.8.0 expects this kind")
 			sent := &wireCall{op: leader.embedded.operations["list-topics"], identity: by, body: []byte(`{}`)}
 			frame := appendCall(nil, forwardWithCaller, sent)
 			_, call, err := parseCall(frame)
@@ -50,23 +49,6 @@ func TestLeaderAuthorizesAnOAuthCallerByItsNameAndGroups(t *testing.T) {
 			require.NoError(t, err)
 			require.Equal(t, c.want, a.code, "%v", c)
 		}
-	})
-}
-
-func TestAnOlderBrokerIsNotFedADenialThatItWouldDrop(t *testing.T) {
-	simtime.Run(t, func(t *testing.T) {
-		node := single(t, nil)
-		node.addGroupACL(t, ops.Allow, "staff")
-		f := node.embedded.newFeed()
-		f.lacksGroups = !knowsGroupACLs(httptest.NewRequest(http.MethodPost, "/", nil))
-		frame, err := f.nextFrame(t.Context(), 0)
-		require.NoError(t, err)
-		var snapshot access.Snapshot
-		require.NoError(t, json.Unmarshal([]byte(frame.Access), &snapshot))
-		require.Empty(t, snapshot.ACLs)
-		node.addGroupACL(t, ops.Deny, "interns")
-		_, err = f.nextFrame(t.Context(), 0)
-		require.ErrorContains(t, err, "upgrade the broker")
 	})
 }
 

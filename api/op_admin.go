@@ -61,11 +61,11 @@ type MemberStatus struct {
 	FeatureLevel  int64  `json:"feature_level" doc:"Highest feature level that the member's version supports."`
 	DiskFreeBytes int64  `json:"disk_free_bytes"`
 	Problem       string `json:"problem" doc:"The member's problem; empty if it is healthy."`
-	ProblemCode   string `json:"problem_code,omitzero" doc:"Stable code of the problem, which the troubleshooting guide lists. Absent if a release before 0.8.0 has reported the problem."`
+	ProblemCode   string `json:"problem_code,omitzero" doc:"Stable code of the problem, which the troubleshooting guide lists."`
 	StoreProblem  string `json:"object_store_problem,omitzero" doc:"Which of the member's object store requests fail and why, or that it uses a different store than the other nodes."`
 	StoreMarker   string `json:"object_store_marker,omitzero" doc:"Content of the member's marker in the object store, by which a broker recognizes the cluster's store."`
 
-	Release string  `json:"release,omitzero" doc:"Absent before release 0.7.0."`
+	Release string  `json:"release,omitzero" doc:"The release that the member runs, if known."`
 	CatchUp CatchUp `json:"catch_up,omitzero" doc:"Only while the member is receiving the leader's state and the entries that follow it."`
 }
 

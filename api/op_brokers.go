@@ -20,7 +20,7 @@ type BrokerStatus struct {
 	Listeners []ops.Listener `json:"listeners" doc:"The broker's advertised addresses."`
 	ClusterID string         `json:"cluster_id,omitzero" doc:"Only in GET /brokers: the cluster that the broker's addresses should lead to."`
 
-	Release      string `json:"release,omitzero" doc:"Only in cluster-status; absent before release 0.7.0."`
+	Release      string `json:"release,omitzero" doc:"Only in cluster-status: the release that the broker runs, if known."`
 	FeatureLevel int64  `json:"feature_level,omitzero" doc:"Only in cluster-status: the highest feature level that the broker supports, if known."`
 }
 

@@ -26,7 +26,7 @@ type Finding struct {
 	Title    string   `json:"title" doc:"A short summary."`
 	Cause    string   `json:"cause"`
 	Cure     string   `json:"cure" doc:"The remedy. Commands and config keys are enclosed in backticks."`
-	Code     string   `json:"code,omitzero" doc:"Stable code of the problem, which the troubleshooting guide lists. Absent before release 0.8.0."`
+	Code     string   `json:"code,omitzero" doc:"Stable code of the problem, which the troubleshooting guide lists."`
 }
 
 // newFinding returns the finding for a known code. The code's row in package problem describes the subject, if it has one.
@@ -46,7 +46,7 @@ func (s *ClusterStatusResponse) Findings() []Finding {
 	}
 	found := append([]Finding{}, append(s.storeFindings(), s.Archive.findings()...)...)
 	found = append(found, s.Objects.findings()...)
-	found = append(found, s.Scrub.findings(len(s.Objects.Lost) > 0)...)
+	found = append(found, s.Scrub.findings()...)
 	for _, stranded := range s.StrandedObjects {
 		found = append(found, stranded.finding())
 	}
@@ -128,9 +128,6 @@ func (b *TimedOutBroker) finding() Finding {
 // code returns the known code that describes the problem of a member best.
 func (m *MemberStatus) code() problem.Code {
 	code := problem.Code(m.ProblemCode)
-	if code == "" {
-		code = problem.FromOlderRelease(m.Problem)
-	}
 	switch {
 	case code == problem.RaftPortUnreachable:
 		return code

@@ -131,41 +131,6 @@ func TestTheCodeOfAMemberOverridesItsMessage(t *testing.T) {
 	}
 }
 
-// The messages are those of release 0.7.0.
-func TestProblemsOfOlderReleasesGetTheirCodes(t *testing.T) {
-	const catchingUp = "is catching up: it has been sent the leader's state, and lacks 7 entries"
-	const notKept = catchingUp + "; this is transfer 2; the log was not kept for it, because "
-	for message, code := range map[string]string{
-		"its raft port is unreachable, although it runs and connects to the leader: timeout": "raft_port_unreachable",
-		"cannot connect to the leader's raft port, so it cannot forward requests":            "leader_unreachable",
-		"does not keep up: its log lacks what was committed 9s ago":                          "node_lagging",
-
-		catchingUp:                               "catching_up",
-		catchingUp + "; this is transfer 2":      "catch_up_repeated",
-		catchingUp + "; it falls further behind": "catch_up_too_slow",
-		notKept + "it stored entries more slowly than clients wrote them":                 "catch_up_too_slow",
-		notKept + "the leader had less than 9 MiB free for the entries written meanwhile": "catch_up_no_space",
-
-		"not fit to lead: disk_hangs": "disk_hung",
-		"not fit to lead: disk_slow":  "disk_slow",
-		"not fit to lead: space":      "disk_low",
-		"not fit to lead: state":      "state_corrupt",
-
-		"a write to this node's raft log hangs: check its disk":                                     "disk_hung",
-		"no leader is known to this node, whose writes to the raft log are slow: check its disk":    "disk_slow",
-		"entries wait for space on this node's disk":                                                "disk_full",
-		"not part of a cluster yet: this node is empty, but cluster c owns its object store prefix": "prefix_owned",
-		"not part of a cluster yet: b: has not found its object store prefix free; see its /readyz": "waiting_for_store",
-		"not part of a cluster yet: waiting for its peers to respond":                               "not_joined",
-		"its removal has begun, and stops its broker":                                               "node_removing",
-		"this node was removed from the cluster":                                                    "node_removed",
-		"this node is assuming leadership":                                                          "node_problem",
-	} {
-		status := withMember(MemberStatus{Reachable: true, Problem: message})
-		require.Equal(t, code, status.Findings()[0].Code, message)
-	}
-}
-
 func TestANodeWithAnotherStoreIsNotReportedAsAFailingStore(t *testing.T) {
 	status := withMember(MemberStatus{Reachable: true, StoreProblem: "any text", ProblemCode: "wrong_store"})
 	status.Members = append(status.Members, MemberStatus{NodeID: "b", Reachable: true})

@@ -9,8 +9,7 @@ import (
 )
 
 // ReportHealthRequest reports the health of a node or a broker to the leader, and returns whether other processes can take over
-// its work. cpnode's own processes send this request every few seconds, from feature level 9. The leader keeps the report only
-// in memory.
+// its work. cpnode's own processes send this request every few seconds. The leader keeps the report only in memory.
 type ReportHealthRequest struct {
 	Name      string   `json:"name" maxlen:"256" doc:"ID of the node, or the name of a stateless broker."`
 	IsNode    bool     `json:"is_node" default:"false"`
@@ -19,13 +18,7 @@ type ReportHealthRequest struct {
 	Cause     string   `json:"cause" default:"" doc:"Empty, stale_state, address, peer, leader_path, unreadable, or object_store*."`
 	Detail    string   `json:"detail" default:"" maxlen:"2048" doc:"One line about the cause, for operators."`
 	Withdrawn bool     `json:"withdrawn" default:"false" doc:"The process's broker is out of service because of the cause."`
-	Uploaded  bool     `json:"uploaded" default:"false" doc:"One of the process's PUTs succeeded quickly in the last few seconds."`
 	HandsOver bool     `json:"hands_over" default:"false" doc:"The process has work to hand over, so the other processes should try a PUT."`
-	Starved   bool     `json:"starved" default:"false" doc:"The process's large transfers have not completed for several seconds."`
-
-	UploadedLarge bool `json:"uploaded_large" default:"false" doc:"The process has just stored and read a large probe quickly."`
-	Refused       bool `json:"refused" default:"false" doc:"The process cannot use the object store because the store throttles or ignores many requests."`
-	Unthrottled   bool `json:"unthrottled" default:"false" doc:"Several of the process's PUTs have just succeeded, and none was throttled or hung."`
 
 	Addresses []AddressReport `json:"addresses" default:"[]" doc:"What the process knows about the advertised address of each listener."`
 
@@ -35,17 +28,23 @@ type ReportHealthRequest struct {
 	RejectedCertificate string `json:"rejected_certificate" default:"" maxlen:"2048" doc:"Why the process has not reloaded the client-facing TLS files."`
 	TableStore          string `json:"table_store" default:"" maxlen:"2048" doc:"The process's table.store.url, as engines write it; empty if unset."`
 
-	// A leader below feature level 10 may not know these fields, so they are left out there.
-	Version     int32        `json:"version,omitzero" default:"0" doc:"1 from feature level 10: probe results in rounds replace the flags about PUTs."`
+	Version     int32        `json:"version,omitzero" default:"0" doc:"Always 1. A leader of release 0.8.0 otherwise ignores the rounds."`
 	Rounds      []ProbeRound `json:"rounds,omitzero" default:"[]" doc:"The process's recent probe results, newest first."`
 	StuckMs     int64        `json:"stuck_ms,omitzero" default:"0" doc:"How long the process's record transfers have failed to arrive intact."`
 	HasAuditLog bool         `json:"has_audit_log,omitzero" default:"false" doc:"The process writes an audit log."`
 
 	NoConversion bool `json:"no_conversion,omitzero" default:"false" doc:"The process's broker converts no tables."`
 
-	StrandedObjects []string `json:"stranded_objects,omitzero" default:"[]" maxlen:"2048" doc:"From level 11: keys of objects that are missing from the nodes' object store."`
+	StrandedObjects []string `json:"stranded_objects,omitzero" default:"[]" maxlen:"2048" doc:"Keys of objects that are missing from the nodes' object store."`
 
-	GlueSettings []string `json:"glue_settings,omitzero" default:"[]" maxlen:"512" doc:"From level 12: a node's Glue keys, as KEY=VALUE."`
+	GlueSettings []string `json:"glue_settings,omitzero" default:"[]" maxlen:"512" doc:"A node's Glue keys, as KEY=VALUE."`
+
+	// Release 0.8.0 sends these flags in every report, and an unknown field would be rejected.
+	Uploaded      bool `json:"uploaded,omitzero" default:"false" doc:"Obsolete, and ignored."`
+	UploadedLarge bool `json:"uploaded_large,omitzero" default:"false" doc:"Obsolete, and ignored."`
+	Unthrottled   bool `json:"unthrottled,omitzero" default:"false" doc:"Obsolete, and ignored."`
+	Starved       bool `json:"starved,omitzero" default:"false" doc:"Obsolete, and ignored."`
+	Refused       bool `json:"refused,omitzero" default:"false" doc:"Obsolete, and ignored."`
 }
 
 // ProbeRound is one run of the probe with which a process tests its path to the object store.

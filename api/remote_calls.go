@@ -54,7 +54,7 @@ func (r *Remote) write(ctx context.Context, v *verb, req ops.Request) (response 
 		}
 	}
 	if report, ok := req.(*ReportHealthRequest); ok {
-		req = r.withLeaderPath(*report).atLevel(r.FeatureLevel())
+		req = r.withLeaderPath(*report)
 	}
 	if response, info, err = r.call(ctx, v, req, raftnode.ReadOptions{}); err != nil || info.Index == 0 {
 		return response, info, err

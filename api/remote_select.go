@@ -145,6 +145,7 @@ func (r *Remote) requestFeed(ctx context.Context, endpoint int, method, query st
 	// If the connection were to be reused, the server would wait for the end of the endless body before it sent a rejection.
 	req.Close = body != nil
 	c.addCredentials(req)
+	// Without this header, a node of release 0.8.0 omits the ACLs of Group: principals from the feed.
 	req.Header.Set(protocol.HeaderFeatureLevel, strconv.Itoa(ops.FeatureLevel))
 	c.pin.addClusterID(req)
 	resp, err := c.roundTrip(req)
@@ -181,8 +182,6 @@ func feedError(resp *http.Response) error {
 	switch {
 	case !ok:
 		return fmt.Errorf("%w: status %d from %s", errNotReady, resp.StatusCode, host)
-	case rejection.Code == ops.UnknownOperation:
-		return tooOldNode(host)
 	case rejection.Code == ops.Unauthenticated:
 		return fmt.Errorf("%w: %s: %s; give the broker a valid token or client certificate", errCredentials, host, rejection.Message)
 	case rejection.Code == ops.Unauthorized:

@@ -59,28 +59,16 @@ type atLevel struct {
 
 func (n *atLevel) FeatureLevel() uint64 { return n.level.Load() }
 
-// earlierRelease answers as 0.2.0 does to a route or a query parameter that it does not know.
-func earlierRelease(w http.ResponseWriter, r *http.Request) {
-	w.Header().Set(protocol.HeaderNode, "old")
-	refusal := ops.Errorf(ops.InvalidRequest, "a write accepts no query parameters")
-	if r.URL.Path == protocol.FeedPath {
-		refusal = ops.Errorf(ops.UnknownOperation, "no such route")
-	}
-	send(w, wire.JSON, errorResponse(wire.JSON, nil, refusal))
-}
-
 func TestRemoteSaysWhyItIsNotReady(t *testing.T) {
 	simtime.Run(t, func(t *testing.T) {
 		s := single(t, nil)
-		old, stranger := simtime.HTTPServer(t, http.HandlerFunc(earlierRelease)), simtime.HTTPServer(t, http.NotFoundHandler())
-		t.Cleanup(old.Close)
+		stranger := simtime.HTTPServer(t, http.NotFoundHandler())
 		t.Cleanup(stranger.Close)
 		gone := simtime.HTTPServer(t, http.NotFoundHandler())
 		gone.Close()
 		for text, endpoints := range map[string][]string{
-			"is unreachable":                                     {gone.URL},
-			"not a control plane node":                           {stranger.URL},
-			"upgrade all nodes, then run cpnode cluster upgrade": {gone.URL, old.URL},
+			"is unreachable":           {gone.URL},
+			"not a control plane node": {stranger.URL},
 		} {
 			r := remoteAt(t, "", endpoints...)
 			requireProblem(t, r, text)
@@ -99,11 +87,6 @@ func TestRemoteSaysWhyItIsNotReady(t *testing.T) {
 		node.level.Store(7)
 		requireProblem(t, r, "<nil>")
 		require.Equal(t, s.node.Settings(), r.Settings())
-
-		r.client.config.Endpoints[0] = old.URL // nothing reads it while the feed is open
-		_, err := r.CommitFile(t.Context(), commitOf("k", 1))
-		requireCode(t, err, ops.NoLeader)
-		require.ErrorContains(t, err, "too old")
 	})
 }
 

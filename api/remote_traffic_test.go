@@ -38,36 +38,31 @@ func (n *countingNetwork) Dial(ctx context.Context, addr string) (net.Conn, erro
 
 func TestRemoteCompressesAndCountsItsCommits(t *testing.T) {
 	const batches = 1000
-	boundsByLevel := map[uint64][2]int64{ops.CompressedRequestsLevel - 1: {200, 260}, ops.CompressedRequestsLevel: {1, 20}}
-	for level, bytesPerBatch := range boundsByLevel {
-		simtime.Run(t, func(t *testing.T) {
-			s := single(t, nil)
-			node := &atLevel{Node: s.node}
-			node.level.Store(level)
-			server := simtime.HTTPServer(t, NewServer(NewEmbedded(node, EmbeddedConfig{}), ServerConfig{}))
-			t.Cleanup(server.Close)
-			network := &countingNetwork{Network: simtime.Network(t)}
-			config := DefaultClientConfig(server.URL)
-			hostnet.Set(&config, network)
-			client, err := NewClient(config)
-			require.NoError(t, err)
-			t.Cleanup(client.Close)
-			r := NewRemote(client, RemoteConfig{})
-			t.Cleanup(r.Close)
-			requireProblem(t, r, "<nil>")
-			_, err = r.CreateTopics(t.Context(), newTopic(1))
-			require.NoError(t, err)
+	simtime.Run(t, func(t *testing.T) {
+		s := single(t, nil)
+		server := simtime.HTTPServer(t, NewServer(NewEmbedded(s.node, EmbeddedConfig{}), ServerConfig{}))
+		t.Cleanup(server.Close)
+		network := &countingNetwork{Network: simtime.Network(t)}
+		config := DefaultClientConfig(server.URL)
+		hostnet.Set(&config, network)
+		client, err := NewClient(config)
+		require.NoError(t, err)
+		t.Cleanup(client.Close)
+		r := NewRemote(client, RemoteConfig{})
+		t.Cleanup(r.Close)
+		requireProblem(t, r, "<nil>")
+		_, err = r.CreateTopics(t.Context(), newTopic(1))
+		require.NoError(t, err)
 
-			before := network.total.Load()
-			committed, err := r.CommitFile(t.Context(), commitOf("k", batches))
-			require.NoError(t, err)
-			require.Len(t, committed.Batches, batches)
-			exchanged := (network.total.Load() - before) / batches
-			require.GreaterOrEqual(t, exchanged, bytesPerBatch[0], "level %d", level)
-			require.LessOrEqual(t, exchanged, bytesPerBatch[1], "level %d", level)
-			require.InEpsilon(t, network.total.Load(), r.MetadataByNode()[s.config.NodeID], 0.05)
-		})
-	}
+		before := network.total.Load()
+		committed, err := r.CommitFile(t.Context(), commitOf("k", batches))
+		require.NoError(t, err)
+		require.Len(t, committed.Batches, batches)
+		exchanged := (network.total.Load() - before) / batches
+		require.Positive(t, exchanged)
+		require.LessOrEqual(t, exchanged, int64(20))
+		require.InEpsilon(t, network.total.Load(), r.MetadataByNode()[s.config.NodeID], 0.05)
+	})
 }
 
 func TestInlineRecordsAreNotCountedAsMetadata(t *testing.T) {

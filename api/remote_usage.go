@@ -11,7 +11,7 @@ import (
 // ReportUsage has each heartbeat carry the result of usage to the leader, for the web UI.
 func (r *Remote) ReportUsage(usage func() console.Usage) { r.usage.Store(&usage) }
 
-// usageText also has the broker's release. A leader of an earlier one would reject another field of the heartbeat, but ignores it here.
+// usageText returns the usage report of a heartbeat, which also has the broker's release and its highest feature level.
 func (r *Remote) usageText() string {
 	report := struct {
 		*console.Usage

@@ -81,7 +81,6 @@ func (s *Server) serveFeed(w http.ResponseWriter, r *http.Request, identity *acc
 		allowed: func() bool {
 			return e.hasClusterPermission(identity, forBrokers) && e.hasClusterPermission(identity, forAdministrators)
 		}}
-	stream.feed.lacksGroups = !knowsGroupACLs(r)
 	first, err := stream.feed.nextFrame(ctx, read.MinIndex)
 	if err == nil {
 		// The wait may have brought newer ACLs, so the permissions are checked again.

@@ -254,7 +254,7 @@ func (s *Server) confirmStopped(ctx context.Context, self raftnode.Peer, formerN
 	if err != nil {
 		return err
 	}
-	if responded || grown { // releases before 0.4.0 know no roll call
+	if responded || grown {
 		return notLost("cluster " + cluster + " was running or being restored elsewhere")
 	}
 	return s.askFormerNodes(ctx, self, formerNodes) // one may have been restarting

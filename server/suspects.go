@@ -44,8 +44,8 @@ func forwardSuspects(ctx context.Context, suspects *suspect.Queue, prefix string
 		keys := suspects.Take(suspectsPerReport)
 		pause := suspectReportPause
 		err := sendSuspects(ctx, keys, prefix, leader)
-		// A leader before release 0.8.0 does not know the operation.
-		if err != nil && !ops.HasCode(err, ops.UnknownOperation, ops.InvalidRequest) {
+		// The leader would reject an invalid report again.
+		if err != nil && !ops.HasCode(err, ops.InvalidRequest) {
 			pause = suspectRetryPause
 			for _, key := range keys {
 				suspects.PutBack(key)

@@ -9,7 +9,7 @@ import (
 // GroupRequest asks for the members of a consumer group.
 type GroupRequest struct {
 	GroupID string `json:"group_id"`
-	// AllMembers asks for more than the first 1,000. A node of release 0.6.0 rejects it.
+	// AllMembers asks for more than the first 1,000.
 	AllMembers bool `json:"all_members,omitempty"`
 }
 
@@ -113,14 +113,14 @@ type Usage struct {
 	Store        string `json:"store"`
 	StoreProblem string `json:"store_problem,omitempty"`
 	Connections  int64  `json:"connections"`
-	// StoreIsOtherS3 means that Store is "s3", but the endpoint does not belong to AWS. Releases before 0.8.0 do not report it.
+	// StoreIsOtherS3 means that Store is "s3", but the endpoint does not belong to AWS.
 	StoreIsOtherS3 bool `json:"store_is_other_s3,omitempty"`
 	// Recent covers about 10 s. Long covers up to LongPeriod.
 	Recent Counts `json:"recent"`
 	Long   Counts `json:"long"`
-	// Flows is nil for a process without a broker, and for one of release 0.3.0.
+	// Flows is nil for a process without a broker.
 	Flows *Flows `json:"flows,omitempty"`
-	// Metadata covers the period of Long. It is nil for a process of a release before 0.8.0.
+	// Metadata covers the period of Long.
 	Metadata *MetadataTraffic `json:"metadata,omitempty"`
 	// Source is nil for a process without migration.source.file.
 	Source *Source `json:"source,omitempty"`

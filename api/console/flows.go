@@ -23,7 +23,7 @@ type Flow struct {
 	// zone is unknown.
 	CrossZone   int64 `json:"cross,omitempty"`
 	UnknownZone int64 `json:"unknown,omitempty"`
-	// Batches counts the record batches that were stored. It is 0 for a broker of a release before 0.8.0.
+	// Batches counts the record batches that were stored.
 	Batches int64 `json:"batches,omitempty"`
 }
 

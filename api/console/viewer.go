@@ -12,8 +12,7 @@ type ViewerRequest struct {
 }
 
 // Viewer tells the web UI and the command line about their user, so that they ask for nothing that would be denied, and can say that a
-// list is partial. It follows from the user's ACLs alone, and so reveals nothing about hidden resources. A node of release 0.6.0 sets
-// only the first two fields.
+// list is partial. It follows from the user's ACLs alone, and so reveals nothing about hidden resources.
 type Viewer struct {
 	// User is the principal.
 	User string `json:"user"`

@@ -8,8 +8,8 @@ const (
 	ProviderOther  = "other"
 )
 
-// provider returns who runs the cluster's object store, or "" if no process has a store that charges for its use. A process of a release
-// before 0.8.0 reports every S3 service as AWS, so any other report takes precedence.
+// provider returns who runs the cluster's object store, or "" if no process has a store that charges for its use. If the processes
+// differ, any other provider takes precedence over AWS.
 func (c *Cluster) provider() (provider string) {
 	for _, p := range c.processes() {
 		if p.usage == nil {

@@ -105,10 +105,8 @@ func perSecond(n, ms int64) float64 { return ratio(1000*float64(n), float64(ms))
 // boundaries that each byte crosses which this process sends through the Raft log.
 func (c *Cluster) addFlows(r *rates, p process, crossings float64) {
 	flows := p.usage.Flows
-	long := p.usage.Long
-	if flows == nil {
-		// Release 0.3.0 reports no flows, so derive the totals from its counts.
-		flows = &console.Flows{Ms: long.Ms, Total: console.Flow{Bucket: long.ProducedBytes - long.InlineBytes, Log: long.InlineBytes}}
+	if flows == nil { // the process has no broker
+		return
 	}
 	crossZoneShare := c.assumedCrossZoneShare(p.zone)
 	rate := func(f console.Flow) flow {

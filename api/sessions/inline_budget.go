@@ -1,7 +1,6 @@
 package sessions
 
 import (
-	"encoding/json"
 	"slices"
 	"time"
 
@@ -16,28 +15,6 @@ import (
 // soon loses its share.
 const demandTTL = 2 * time.Second
 
-// inlineUse is one broker's claim on the inline budget, in bytes per second.
-type inlineUse struct {
-	demand int64
-	// unbudgeted is what a broker of an earlier release sends through the log. Such a broker does not request a share, so
-	// its rate is subtracted from the budget of the others.
-	unbudgeted int64
-}
-
-// inlineUseOf extracts a broker's claim from its heartbeat. If the broker states no demand, the rates of the held-back
-// producers that it reports count as unbudgeted use.
-func inlineUseOf(r *ops.BrokerHeartbeatRequest) inlineUse {
-	use := inlineUse{demand: r.InlineDemand}
-	var reported []ops.HeldBackProducer
-	if use.demand > 0 || r.HeldBack == "" || json.Unmarshal([]byte(r.HeldBack), &reported) != nil {
-		return use
-	}
-	for _, p := range reported {
-		use.unbudgeted += max(p.BytesPerSecond, 0)
-	}
-	return use
-}
-
 // inlineShare returns the bytes per second that the sender of r may send inline, by max-min fairness: every other broker
 // gets either its whole demand or an equal share. It returns 0, which means no limit, if there is no budget or the broker
 // has no demand.
@@ -50,9 +27,8 @@ func (s *Sessions) inlineShare(r *ops.BrokerHeartbeatRequest) int64 {
 	defer s.mu.Unlock()
 	var demands []int64
 	for id, other := range s.brokers {
-		left -= min(other.inline.unbudgeted, left)
-		if id != r.BrokerID && other.inline.demand > 0 && s.config.Clock.Since(other.lastHeartbeat) < demandTTL {
-			demands = append(demands, other.inline.demand)
+		if id != r.BrokerID && other.inlineDemand > 0 && s.config.Clock.Since(other.lastHeartbeat) < demandTTL {
+			demands = append(demands, other.inlineDemand)
 		}
 	}
 	slices.Sort(demands)

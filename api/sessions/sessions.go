@@ -75,10 +75,10 @@ type session struct {
 	release *reportedRelease
 
 	// The remaining fields are copied from the broker's last heartbeat.
-	mergeLagMs int64
-	heldBack   string
-	usage      string
-	inline     inlineUse
+	mergeLagMs   int64
+	heldBack     string
+	usage        string
+	inlineDemand int64 // bytes per second
 }
 
 // recordReport stores the statistics that a heartbeat carries.
@@ -86,7 +86,7 @@ func (s *session) recordReport(r *ops.BrokerHeartbeatRequest) {
 	s.mergeLagMs = r.MergeLagMs
 	s.heldBack = r.HeldBack
 	s.usage = r.Usage
-	s.inline = inlineUseOf(r)
+	s.inlineDemand = r.InlineDemand
 	if s.release == nil {
 		s.release = releaseIn(r.Usage)
 	}

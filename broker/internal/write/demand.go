@@ -19,7 +19,7 @@ type demand struct {
 }
 
 // demandTTL is how long a demand is reported after the budget was last used. The value exceeds the window of the rates in HeldBack, because
-// the leader assumes that a heartbeat with such rates but no demand comes from an earlier release.
+// a leader of release 0.8.0 subtracts the rates of a heartbeat without a demand from the budget of the other brokers.
 const demandTTL = (rateSeconds + 1) * time.Second
 
 func (d *demand) add(bytes int, exhausted bool, now time.Time) {

@@ -6,7 +6,6 @@ import (
 
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/internal/health/outlier"
-	"github.com/cpnode/cpnode/ops"
 )
 
 const (
@@ -32,9 +31,6 @@ type exchange struct {
 // report sends a health report to the leader if a report is due, and returns the leader's verdict. The result is nil if no report was due,
 // or the leader did not respond. A report is due after an interval, or as soon as the cause of the reported problem changes.
 func (w *Watcher) report(ctx context.Context, e *examination) *outlier.Verdict {
-	if w.Plane.FeatureLevel() < ops.HealthLevel {
-		return nil
-	}
 	last := &w.exchange
 	shown := w.shownProblem(e)
 	interval := reportInterval

@@ -28,7 +28,6 @@ const checkInterval = outlier.RoundEvery / 4
 // Plane is what a Watcher needs of the control plane.
 type Plane interface {
 	ReportHealth(context.Context, *api.ReportHealthRequest, ...api.Option) (*api.ReportHealthResponse, error)
-	FeatureLevel() uint64
 }
 
 // Store is a storehealth.Path.

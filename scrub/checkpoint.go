@@ -27,8 +27,8 @@ const (
 	requestTimeout     = 30 * time.Second
 )
 
-// checkpoint is the saved state from which the next leader continues. Release 0.7.0 also reads and writes checkpoints, but without Repairs
-// and Search.
+// checkpoint is the saved state from which the next leader continues. A checkpoint that release 0.7.0 wrote has no Repairs and no
+// Search.
 type checkpoint struct {
 	progress
 	Findings []Finding `json:"findings,omitzero"`

@@ -10,7 +10,6 @@ import (
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/archive/walk"
 	"github.com/cpnode/cpnode/objectstore"
-	"github.com/cpnode/cpnode/ops"
 )
 
 // RecoverableError means that the records of an object may still exist. [GiveUp.Force] overrides this error.
@@ -79,9 +78,7 @@ func (g *GiveUp) confirmMissing(ctx context.Context, key string) error {
 // queried, because the command usually has no credentials for the copy.
 func (g *GiveUp) findInCopy(ctx context.Context, f *Finding) (reason string, _ error) {
 	copied, err := g.Mover.LookUpCopy(ctx, &api.LookUpCopyRequest{ObjectKey: f.ObjectKey})
-	if ops.HasCode(err, ops.UnknownOperation) { // a leader before release 0.8.0 has no copy
-		copied = &api.LookUpCopyResponse{}
-	} else if err != nil {
+	if err != nil {
 		return "", fmt.Errorf("ask the leader for the copy of %s: %w", f.ObjectKey, err)
 	}
 	switch {

@@ -72,9 +72,6 @@ func (c *Cluster) eachObject(ctx context.Context, visit func(walk.Need) error) e
 // configured.
 func (c *Cluster) listTables(ctx context.Context) (all []*store.Table, _ error) {
 	listed, err := c.Plane.ListTables(ctx, &ops.ListTablesRequest{})
-	if ops.HasCode(err, ops.UnknownOperation, ops.UnsupportedFeatureLevel) { // such a cluster has no tables
-		return nil, nil
-	}
 	if err != nil {
 		return nil, err
 	}
@@ -212,9 +209,6 @@ func (c *Cluster) walkTables(
 // rowsOf returns the rows that refer to a file, which give the partition, offsets and byte range of the records in the file's object.
 func (c *Cluster) rowsOf(ctx context.Context, fileID uint64) ([]ops.BatchInFile, error) {
 	found, err := c.Plane.FindBatchesInFile(ctx, &ops.FindBatchesInFileRequest{FileID: int64(fileID)})
-	if ops.HasCode(err, ops.UnknownOperation, ops.UnsupportedFeatureLevel) { // an older cluster cannot look up rows by file
-		return nil, nil
-	}
 	if err != nil {
 		return nil, err
 	}

@@ -17,8 +17,7 @@ import (
 type Survey struct {
 	Cluster
 	ClusterID string
-	// Objects and Scrub come from the leader's status. If the leader's list has overflowed, the survey downloads everything. A leader
-	// before release 0.8.0 reports only Scrub, and keeps the full list only in the stored checkpoint.
+	// Objects and Scrub come from the leader's status. If the leader's list has overflowed, the survey downloads everything.
 	Objects api.ObjectsStatus
 	Scrub   api.ScrubStatus
 	// ReadsAll makes the survey download every object and table file.

@@ -51,10 +51,7 @@ func MayHaveDisklessBrokers(ctx context.Context, plane Plane) bool {
 	})
 }
 
-// OlderBrokersStop is the warning about denials to groups.
-const OlderBrokersStop = "stateless brokers running 0.4.0 or earlier stop serving while an ACL denies access to a group"
-
-// GroupDenialWarnings precedes the creation of ACLs. The cluster does not record a broker's release, so any may be older.
+// GroupDenialWarnings precedes the creation of ACLs.
 func GroupDenialWarnings(ctx context.Context, plane Plane, acls []ops.ACL) (warnings []string) {
 	deniesGroup := func(acl ops.ACL) bool { return acl.NamesGroup() && acl.Permission == ops.Deny }
 	if !slices.ContainsFunc(acls, deniesGroup) {
@@ -64,9 +61,6 @@ func GroupDenialWarnings(ctx context.Context, plane Plane, acls []ops.ACL) (warn
 	if status, err := plane.AccessStatus(ctx, &api.AccessStatusRequest{}); err == nil && status.GroupsClaimOptional {
 		warnings = append(warnings, "a token without the groups claim bypasses the deny ACLs of its groups; set "+
 			"sasl.oauthbearer.groups.claim.required on all nodes and brokers to reject such tokens")
-	}
-	if MayHaveDisklessBrokers(ctx, plane) {
-		warnings = append(warnings, OlderBrokersStop+"; if you have any, upgrade them or delete the deny ACL")
 	}
 	return warnings
 }

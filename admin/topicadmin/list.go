@@ -18,11 +18,7 @@ func List(ctx context.Context, plane Plane, opts ...api.Option) (*ops.ListTopics
 // ListVisible is List, or for a user without a permission on the cluster those that the user may describe. It is not denied, so it
 // leaves nothing in the audit log.
 func ListVisible(ctx context.Context, plane Plane, opts ...api.Option) (*ops.ListTopicsResponse, error) {
-	visible, err := topics(ctx, plane, true, opts)
-	if ops.HasCode(err, ops.InvalidRequest) { // an earlier release cannot filter
-		return List(ctx, plane, opts...)
-	}
-	return visible, err
+	return topics(ctx, plane, true, opts)
 }
 
 func topics(ctx context.Context, plane Plane, authorizedOnly bool, opts []api.Option) (*ops.ListTopicsResponse, error) {

@@ -19,7 +19,6 @@ import (
 type Plane interface {
 	ClusterStatus(context.Context, *api.ClusterStatusRequest, ...api.Option) (*api.ClusterStatusResponse, error)
 	CreateTopics(context.Context, *ops.CreateTopicsRequest, ...api.Option) (*ops.CreateTopicsResponse, error)
-	DeleteTopics(context.Context, *ops.DeleteTopicsRequest, ...api.Option) (*ops.DeleteTopicsResponse, error)
 	DescribeAcls(context.Context, *ops.DescribeAclsRequest, ...api.Option) (*ops.DescribeAclsResponse, error)
 	DescribeTable(context.Context, *ops.DescribeTableRequest, ...api.Option) (*ops.DescribeTableResponse, error)
 	ListOffsets(context.Context, *ops.ListOffsetsRequest, ...api.Option) (*ops.ListOffsetsResponse, error)
@@ -53,8 +52,7 @@ func Create(ctx context.Context, plane Plane, topic ops.CreateTopic) (*ops.Creat
 	return answer, nil
 }
 
-// Alter removes the unset keys from a topic, so that a broker's own defaults apply again. A cluster below
-// ops.KafkaLevel refuses that, and an earlier release does not know the field: they store the defaults in topic.Config.
+// Alter removes the unset keys from a topic, so that a broker's own defaults apply again.
 func Alter(ctx context.Context, plane Plane, topic ops.CreateTopic, unset []string) (*ops.CreateTopicsResponse, error) {
 	removing, known := topic, ops.TopicConfigKeys()
 	removing.Config = maps.Clone(topic.Config)
@@ -64,9 +62,5 @@ func Alter(ctx context.Context, plane Plane, topic ops.CreateTopic, unset []stri
 			removing.Unset = append(removing.Unset, name)
 		}
 	}
-	answer, err := Create(ctx, plane, removing)
-	if len(removing.Unset) > 0 && ops.HasCode(err, ops.UnsupportedFeatureLevel, ops.InvalidRequest) {
-		return Create(ctx, plane, topic)
-	}
-	return answer, err
+	return Create(ctx, plane, removing)
 }

@@ -32,8 +32,6 @@ func DeletionOutlook(ctx context.Context, plane UserPlane, id store.TopicID, now
 	}
 	answer, err := plane.TrashTopics(ctx, &ops.TrashTopicsRequest{TopicIDs: []store.TopicID{id}, DryRun: true})
 	switch {
-	case lacksTrash(err):
-		return fmt.Sprintf("The cluster is below feature level %d. %s", ops.UndeleteLevel, Final), nil
 	case err != nil:
 		return "", err
 	case answer.Topics[0].PurgeAt == 0:
@@ -52,35 +50,19 @@ func WhoRestores(ctx context.Context, plane UserPlane) string {
 	return ", but only with the permission alter on the cluster, which administrators have"
 }
 
-// Delete deletes for good where the cluster has no trash.
+// Delete moves a topic to the trash, or deletes the topic permanently if now is set.
 func Delete(ctx context.Context, plane Plane, id store.TopicID, now bool) (*ops.TrashedTopic, error) {
-	ids := []store.TopicID{id}
-	trashed, err := plane.TrashTopics(ctx, &ops.TrashTopicsRequest{TopicIDs: ids, Now: now})
-	if err == nil {
-		return &trashed.Topics[0], nil
-	}
-	if !lacksTrash(err) {
-		return nil, err
-	}
-	deleted, err := plane.DeleteTopics(ctx, &ops.DeleteTopicsRequest{TopicIDs: ids})
+	trashed, err := plane.TrashTopics(ctx, &ops.TrashTopicsRequest{TopicIDs: []store.TopicID{id}, Now: now})
 	if err != nil {
 		return nil, err
 	}
-	return &ops.TrashedTopic{TopicID: id, LogsDeleted: deleted.LogsDeleted}, nil
+	return &trashed.Topics[0], nil
 }
 
-// Prune is Delete for a topic that a declaration lacks. The trash remembers that, where the cluster can.
+// Prune is Delete for a topic that a declaration lacks. The trash remembers that.
 func Prune(ctx context.Context, plane Plane, id store.TopicID) error {
 	_, err := plane.TrashTopics(ctx, &ops.TrashTopicsRequest{TopicIDs: []store.TopicID{id}, Pruned: true})
-	if lacksTrash(err) || ops.HasCode(err, ops.InvalidRequest) { // to a node of an earlier release, the field is unknown
-		_, err = Delete(ctx, plane, id, false)
-	}
 	return err
-}
-
-// lacksTrash says that an error is that of a cluster or a node from before ops.UndeleteLevel.
-func lacksTrash(err error) bool {
-	return ops.HasCode(err, ops.UnsupportedFeatureLevel, ops.UnknownOperation)
 }
 
 // Undelete restores a topic from the trash under a name.

@@ -14,7 +14,6 @@ import (
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/lists"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/planner"
 	"github.com/cpnode/cpnode/ops"
-	"github.com/cpnode/cpnode/test/framework/releases"
 )
 
 func TestApplyTakesSeveralFiles(t *testing.T) {
@@ -201,25 +200,5 @@ func TestChangesThatProtectLessThanTheySeemTo(t *testing.T) {
 		{exitOK, "", "topic undelete pii --name kept-pii" + at, "^topic kept-pii"},
 		{exitOK, "", "topic delete kept-pii --yes" + at, ""},
 		{exitOK, "", "topic undelete kept-pii --name old" + at, "^warning: the denials .* for User:shop do not apply to old"},
-	})
-}
-
-// A cluster of release 0.5.0 does not remember who deleted a topic.
-func TestApplyGuardsEveryDeletedTopicBelowLevel10(t *testing.T) {
-	t.Parallel()
-	dir := releases.Unpack(t, filepath.Join(releases.Dir(t), "0.5.0", releasedDataFile))
-	runOnReleasedData(t, dir, "restore $DIR/backup.cpnode --data-dir $DIR/old --node-id old")
-	n := newReleasedNode(t, dir, "old", copyBucket(t, dir))
-	require.NoError(t, n.Start())
-	require.NoError(t, n.AwaitReady(t.Context()))
-	at := " --yes --data-dir " + filepath.Join(dir, "old")
-	prune := "apply -f - --prune topics" + at
-	const declared = "topics: [{name: scratch}]"
-	runSteps(t, []step{
-		{exitOK, declared, "apply -f -" + at, "create topic scratch"},
-		{exitOK, "", "topic delete scratch" + at, "deleted"},
-		{exitFailed, declared, prune, "--if-deleted restore"},
-		{exitOK, declared, prune + " --if-deleted restore", "restore topic scratch"},
-		{exitOK, noTopics, prune, "delete topic scratch"},
 	})
 }

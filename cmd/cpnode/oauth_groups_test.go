@@ -79,22 +79,12 @@ func TestGroupsThatMatchNothing(t *testing.T) {
 	})
 }
 
-func TestGroupDenialsWarnOfOlderBrokers(t *testing.T) {
+func TestUpgradeWarnsOfSharedNames(t *testing.T) {
 	t.Parallel()
 	n := startDev(t, filepath.Join(t.TempDir(), "data"))
-	at := " --endpoints " + n.URL()
-	require.NotContains(t, typing(t, exitOK, "", "acl add Group:a --deny read --topic a"+at), acladmin.OlderBrokersStop)
-	registerDisklessBroker(t, n)
-	runSteps(t, []step{
-		{exitOK, "", "acl add Group:b --allow read --topic a" + at, "^ACLs added"},
-		{exitOK, "", "acl add Group:b --deny read --topic a" + at, "^warning: " + acladmin.OlderBrokersStop},
-		{exitOK, "acls: [{user: 'Group:c', deny: [read], topics: [a]}]",
-			"apply -f - --dry-run" + at, "^warning: " + acladmin.OlderBrokersStop},
-	})
 	for _, level := range []int64{ops.RetentionLevel - 1, ops.GroupACLsLevel - 1} {
 		said, err := cluster.UpgradeEffects(t.Context(), n.client, level)
 		require.NoError(t, err)
-		require.Contains(t, said, acladmin.OlderBrokersStop)
 		require.Contains(t, said, "sasl.oauthbearer.shared.names")
 	}
 	said, err := cluster.UpgradeEffects(t.Context(), n.client, ops.GroupACLsLevel)

@@ -16,37 +16,38 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-func TestUnsetRemovesTheKeyOrStoresItsDefault(t *testing.T) {
+func TestUnsetRemovesTheKeyAndReportsARejection(t *testing.T) {
 	t.Parallel()
 	n := startDev(t, filepath.Join(t.TempDir(), "data"))
-	alter := func(name, endpoint string) map[string]string {
-		mustRun(t, "topic", "create", name, "--config=max.message.bytes=500", "--endpoints="+n.URL())
-		mustRun(t, "topic", "alter", name, "--unset=max.message.bytes", "--config=segment.ms=7", "--endpoints="+endpoint)
-		topic, err := n.client.DescribeTopic(t.Context(), &ops.DescribeTopicRequest{TopicName: name})
+	mustRun(t, "topic", "create", "orders", "--config=max.message.bytes=500", "--endpoints="+n.URL())
+	const alter = "topic alter orders --unset=max.message.bytes --config=segment.ms=7 --endpoints="
+	config := func() map[string]string {
+		topic, err := n.client.DescribeTopic(t.Context(), &ops.DescribeTopicRequest{TopicName: "orders"})
 		require.NoError(t, err)
-		require.Equal(t, "7", topic.Config["segment.ms"])
 		return topic.Config
 	}
-	require.NotContains(t, alter("orders", n.URL()), "max.message.bytes")
 
 	node, err := url.Parse(n.URL())
 	require.NoError(t, err)
-	for _, refusal := range []ops.Code{ops.UnsupportedFeatureLevel, ops.InvalidRequest} {
-		older := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			body, _ := io.ReadAll(r.Body)
-			r.Body = io.NopCloser(bytes.NewReader(body))
-			if !bytes.Contains(body, []byte("unset")) {
-				httputil.NewSingleHostReverseProxy(node).ServeHTTP(w, r)
-				return
-			}
-			w.Header().Set("Content-Type", "application/json")
-			w.Header().Set("X-Cpnode-Node", "dev")
-			w.WriteHeader(http.StatusBadRequest)
-			_, _ = fmt.Fprintf(w, `{"error":{"code":"%s","message":"topics[0].unset"}}`, refusal)
-		}))
-		t.Cleanup(older.Close)
-		require.Equal(t, ops.TopicConfigKeys()["max.message.bytes"].Default, alter(fmt.Sprint(refusal), older.URL)["max.message.bytes"])
-	}
+	rejecting := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		body, _ := io.ReadAll(r.Body)
+		r.Body = io.NopCloser(bytes.NewReader(body))
+		if !bytes.Contains(body, []byte("unset")) {
+			httputil.NewSingleHostReverseProxy(node).ServeHTTP(w, r)
+			return
+		}
+		w.Header().Set("Content-Type", "application/json")
+		w.Header().Set("X-Cpnode-Node", "dev")
+		w.WriteHeader(http.StatusBadRequest)
+		_, _ = fmt.Fprintf(w, `{"error":{"code":"%s","message":"topics[0].unset"}}`, ops.InvalidRequest)
+	}))
+	t.Cleanup(rejecting.Close)
+	require.Contains(t, typing(t, exitFailed, "", alter+rejecting.URL), "topics[0].unset")
+	require.Equal(t, "500", config()["max.message.bytes"], "a rejected change is not sent again in another form")
+
+	typing(t, exitOK, "", alter+n.URL())
+	require.Equal(t, "7", config()["segment.ms"])
+	require.NotContains(t, config(), "max.message.bytes")
 }
 
 func TestUnsetRestoresTheDefaultRetention(t *testing.T) {

@@ -3,9 +3,6 @@ package main
 import (
 	"io"
 	"net/http"
-	"net/http/httptest"
-	"net/http/httputil"
-	"net/url"
 	"path/filepath"
 	"testing"
 
@@ -129,23 +126,4 @@ func TestDeletionOfARegisteredTopicIsFinal(t *testing.T) {
 	mustRun(t, "topic", "create", "orders", e)
 	require.Contains(t, refusal(t, "topic", "delete", "orders", e), "? This cannot be undone. [y/N]")
 	require.Contains(t, mustRun(t, "topic", "delete", "orders", "-y", e), "(1 partition), permanently")
-}
-
-// The proxy stands for a node of a release that does not know the operation.
-func TestDeletionWithoutATrashIsFinal(t *testing.T) {
-	t.Parallel()
-	node, err := url.Parse(startDev(t, filepath.Join(t.TempDir(), "data")).URL())
-	require.NoError(t, err)
-	older := httptest.NewServer(&httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) {
-		r.SetURL(node)
-		if r.In.URL.Path == "/v1/trash-topics" {
-			r.Out.URL.Path = "/v1/not-yet"
-		}
-	}})
-	defer older.Close()
-	e := "--endpoints=" + older.URL
-	mustRun(t, "topic", "create", "orders", e)
-	require.Contains(t, refusal(t, "topic", "delete", "orders", e), "below feature level 5. This cannot be undone.")
-	require.Contains(t, mustRun(t, "topic", "delete", "orders", "-y", e), ", permanently")
-	require.Contains(t, refusal(t, "topic", "undelete", "orders", e), "purged")
 }

@@ -2,9 +2,7 @@ package main
 
 import (
 	"encoding/json"
-	"io"
 	"net/http"
-	"net/http/httptest"
 	"regexp"
 	"slices"
 	"strings"
@@ -285,24 +283,4 @@ func (c *sharedCluster) checkDenialOfAnOperator() {
 	withoutNode := direct + " --user operator --password-file " + c.passwordFile
 	require.Contains(c, typing(c.T, exitOK, "", "group list"+withoutNode), "no groups that you may describe")
 	require.Contains(c, typing(c.T, exitFailed, "", "group describe bank.loans"+c.as("operator")), "GROUP_AUTHORIZATION_FAILED")
-}
-
-// A node of release 0.6.0 has the route viewer, but none of the filtered lists that were added later.
-func TestATeamGetsTheDenialOfAnOlderNode(t *testing.T) {
-	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		w.Header().Set("Content-Type", "application/json")
-		w.Header().Set("X-Cpnode-Node", "n1")
-		switch r.URL.Path {
-		case "/ui/api/viewer":
-			_, _ = io.WriteString(w, `{"user": "User:team", "sees_cluster": false}`)
-		case "/v1/list-tables":
-			w.WriteHeader(http.StatusForbidden)
-			_, _ = io.WriteString(w, `{"error": {"code": "UNAUTHORIZED", "message": "User:team lacks the permission DESCRIBE on CLUSTER"}}`)
-		default:
-			w.WriteHeader(http.StatusNotFound)
-			_, _ = io.WriteString(w, `{"error": {"code": "UNKNOWN_OPERATION", "message": "no such route"}}`)
-		}
-	}))
-	defer node.Close()
-	require.Contains(t, typing(t, exitFailed, "", "table list --endpoints "+node.URL), "lacks the permission DESCRIBE on CLUSTER")
 }

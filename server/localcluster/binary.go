@@ -1,13 +1,10 @@
 package localcluster
 
 import (
-	"bytes"
 	"context"
-	"fmt"
 	"os"
 	"os/exec"
 	"slices"
-	"sync"
 	"syscall"
 )
 
@@ -34,26 +31,4 @@ func writeProgram(target string, code []byte) error {
 	syscall.ForkLock.RLock()
 	defer syscall.ForkLock.RUnlock()
 	return os.WriteFile(target, code, 0o700)
-}
-
-// drains has the results of hasDrainKey, by a binary's path and time.
-var drains sync.Map
-
-// hasDrainKey is false for earlier releases, which refuse to start with a key that they do not know.
-func hasDrainKey(binary string) bool {
-	if self, _ := os.Executable(); self == binary {
-		return true
-	}
-	file, err := os.Stat(binary)
-	if err != nil {
-		return false
-	}
-	key := fmt.Sprint(binary, file.ModTime())
-	if has, known := drains.Load(key); known {
-		return has.(bool)
-	}
-	keys, _ := exec.Command(binary, "config", "example").Output() // starting the node reports a broken binary
-	has := bytes.Contains(keys, []byte("broker.drain.ms"))
-	drains.Store(key, has)
-	return has
 }

@@ -87,9 +87,7 @@ func (n *Node) Run(args ...string) error {
 	if n.cluster.Environ != nil {
 		cmd.Env = slices.Clone(n.cluster.Environ)
 	}
-	if hasDrainKey(n.Binary) {
-		cmd.Env = append(cmd.Env, fmt.Sprint("CPNODE_BROKER_DRAIN_MS=", n.cluster.DrainTime.Milliseconds()))
-	}
+	cmd.Env = append(cmd.Env, fmt.Sprint("CPNODE_BROKER_DRAIN_MS=", n.cluster.DrainTime.Milliseconds()))
 	for name, value := range n.Env {
 		cmd.Env = append(cmd.Env, name+"="+value)
 	}

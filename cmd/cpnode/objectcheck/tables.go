@@ -22,9 +22,6 @@ type TableReport struct {
 // checkTables looks for missing table files. It reports no orphans, because the leader deletes the files that no table needs.
 func (c *Check) checkTables(ctx context.Context, r *Report) error {
 	listed, err := c.Client.ListTables(ctx, &ops.ListTablesRequest{})
-	if ops.HasCode(err, ops.UnknownOperation, ops.UnsupportedFeatureLevel) { // such a cluster has no tables
-		return nil
-	}
 	if err != nil {
 		return err
 	}

@@ -33,7 +33,7 @@ func connectToBootstrap(ctx context.Context, cmd *cobra.Command, c kafkaclient.C
 	return client, nil
 }
 
-// connectToCluster connects to addresses that a node has reported. clusterID is empty if the node is of release 0.5.0 or earlier.
+// connectToCluster connects to addresses that a node has reported. clusterID is empty if the node is not part of a cluster yet.
 func connectToCluster(ctx context.Context, c kafkaclient.Config, clusterID string) (*kafkaclient.Client, error) {
 	client, err := kafkaclient.Connect(ctx, c)
 	if err != nil || clusterID == "" {

@@ -96,7 +96,7 @@ func clusterIDAt(ctx context.Context, c api.ClientConfig, endpoint string) (stri
 	if err == nil && viewer.ClusterID != "" {
 		return viewer.ClusterID, nil
 	}
-	// A node of an earlier release names its cluster only here.
+	// The node is not part of a cluster yet, or a proxy does not pass on the routes of the web UI.
 	status, err := client.ClusterStatus(ctx, &api.ClusterStatusRequest{})
 	if err != nil {
 		return "", err

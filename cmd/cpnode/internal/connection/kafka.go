@@ -273,8 +273,8 @@ func awaitBrokers(ctx context.Context, http *api.Client) ([]api.BrokerStatus, er
 			deadline = began.Add(startPatience)
 		}
 		if ops.HasCode(err, ops.UnknownOperation) {
-			return nil, errors.New("--endpoints: a stateless broker, or a node of an early release, reports " +
-				"no Kafka addresses: specify a node, or use --bootstrap-server")
+			return nil, errors.New("--endpoints: a stateless broker reports no Kafka addresses: " +
+				"specify a node, or use --bootstrap-server")
 		}
 		if errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) {
 			return nil, errors.New("--endpoints: the server closed the connection; if that is a Kafka listener, use --bootstrap-server")

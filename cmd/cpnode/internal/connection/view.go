@@ -28,8 +28,7 @@ func ViewOfTopic(ctx context.Context, client *api.Client, topic string) *View {
 		return &View{}
 	}
 	viewer, err := client.Viewer(ctx, &console.ViewerRequest{Topic: topic})
-	// A node of release 0.6.0 names no actions, and lacks the routes to which a view leads.
-	if err != nil || viewer.Actions == nil {
+	if err != nil {
 		return &View{}
 	}
 	return &View{Viewer: *viewer, Known: true}

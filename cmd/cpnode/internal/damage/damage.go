@@ -146,24 +146,14 @@ func (t *Target) CheckNodesSeeIt(ctx context.Context) error {
 	}
 	defer storeprobe.Remove(ctx, t.Place.Objects, key)
 	nodes, err := t.session.LookUpObject(ctx, &api.LookUpObjectRequest{ObjectKey: key})
-	switch {
-	case ops.HasCode(err, ops.UnknownOperation): // such a cluster cannot give up records either
-		output.Warn(t.session.Cmd, "the cluster's release cannot confirm that its nodes use "+t.Location+", and not a snapshot of it")
-		return nil
-	case err == nil && !nodes.Found:
+	if err == nil && !nodes.Found {
 		return fmt.Errorf("the nodes cannot find an object that was just written to %s: %s", t.Location, cure)
 	}
 	return err
 }
 
-// RefreshList makes the leader remove repaired objects from its list. A leader before release 0.8.0 has that list only in its scrubber.
-func (t *Target) RefreshList(ctx context.Context) {
-	if t.Scrub.PeriodMs > 0 {
-		t.Refresh(ctx, "scrubber")
-	} else {
-		t.Refresh(ctx, "repairer")
-	}
-}
+// RefreshList makes the leader remove repaired objects from its list.
+func (t *Target) RefreshList(ctx context.Context) { t.Refresh(ctx, "repairer") }
 
 // EndSurvey removes the progress line, and rejects keys that the cluster does not refer to.
 func (t *Target) EndSurvey() error {

@@ -38,7 +38,7 @@ func EachLog(ctx context.Context, client *api.Client, wanted func(ops.TopicInfo)
 }
 
 func eachBatchOfLog(ctx context.Context, client *api.Client, l *ops.LogInfo, fn func(*ops.FoundBatch)) error {
-	inline := false // requested only if a response ends early, because older releases reject the field
+	inline := false // requested only if a response ends early, because the response then carries the inline records
 	for next := l.LogStartOffset; next < l.HighWatermark; {
 		response, err := client.FindBatches(ctx, &ops.FindBatchesRequest{FetchMaxBytes: math.MaxInt32,
 			MaxBatchesPerPartition: PageRows, Inline: inline, Requests: []ops.FindBatches{

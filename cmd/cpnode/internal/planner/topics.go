@@ -36,14 +36,10 @@ func (p *plan) planTopics(ctx context.Context) error {
 // listTopics needs a permission on the cluster only for the flags that rest on a complete list.
 func (p *plan) listTopics(ctx context.Context) ([]ops.TopicInfo, error) {
 	list := topicadmin.ListVisible
-	needsAll := p.prunes("topics") || p.IfDeleted == IfDeletedRestore
-	if needsAll {
+	if p.prunes("topics") || p.IfDeleted == IfDeletedRestore {
 		list = topicadmin.List
 	}
 	all, err := list(ctx, p.Client)
-	if ops.HasCode(err, ops.Unauthorized) && !needsAll { // an earlier release cannot filter
-		return nil, nil
-	}
 	if err != nil {
 		return nil, err
 	}

@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/cpnode/cpnode/admin/topicadmin"
-	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/cli"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/declaration"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/output"
@@ -35,7 +34,7 @@ func (p *plan) planDeletedTopic(ctx context.Context, want declaration.Topic, tra
 			return err
 		})
 		return true, p.planAlter(ctx, want, &t)
-	case !p.prunes("topics") || !p.mayBePruned(ctx, t):
+	case !p.prunes("topics") || !t.Pruned: // a topic that was deleted by name was probably meant to be reset
 		output.Warn(p.Cmd, topicadmin.EmptyTopicWarning(t))
 		return false, nil
 	case p.DryRun: // it changes nothing, and scripts rely on its plan
@@ -45,14 +44,4 @@ func (p *plan) planDeletedTopic(ctx context.Context, want declaration.Topic, tra
 	}
 	return false, fmt.Errorf("%s: use --if-deleted restore to recover them, or --if-deleted create for an empty topic",
 		topicadmin.TrashState(t))
-}
-
-// mayBePruned tells a topic that a mistaken file has lost from one that somebody has deleted by name, to reset it. Where
-// the cluster does not remember which it was, it may be either.
-func (p *plan) mayBePruned(ctx context.Context, t ops.TopicInfo) bool {
-	if t.Pruned {
-		return true
-	}
-	status, err := p.ClusterStatus(ctx, &api.ClusterStatusRequest{})
-	return err != nil || status.FeatureLevel < ops.PrunedTopicsLevel
 }

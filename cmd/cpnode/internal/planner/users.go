@@ -119,9 +119,6 @@ func (p *plan) canLogIn(ctx context.Context, u declaration.User) bool {
 	defer client.Close()
 	// A filtered listing requires no permission, so the audit log records no denial for the user.
 	_, err = client.ListTopics(ctx, &ops.ListTopicsRequest{Limit: 1, AuthorizedOnly: true})
-	if ops.HasCode(err, ops.InvalidRequest) { // an earlier release cannot filter
-		_, err = client.ListTopics(ctx, &ops.ListTopicsRequest{Limit: 1})
-	}
 	return err == nil || ops.HasCode(err, ops.Unauthorized)
 }
 

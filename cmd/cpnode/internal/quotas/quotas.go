@@ -74,11 +74,9 @@ func Rates(q ops.Quota) string {
 
 // Removal is the request that removes all limits of a quota.
 func Removal(q ops.Quota) ops.AlterQuotaRequest {
-	r := ops.AlterQuotaRequest{Entity: q.Entity, ProducerByteRate: ops.RemoveQuota, ConsumerByteRate: ops.RemoveQuota}
-	if q.ControllerMutationRate != "" { // a cluster below feature level 12 rejects the field
-		r.ControllerMutationRate = mutationrate.Remove
+	return ops.AlterQuotaRequest{
+		Entity: q.Entity, ProducerByteRate: ops.RemoveQuota, ConsumerByteRate: ops.RemoveQuota, ControllerMutationRate: mutationrate.Remove,
 	}
-	return r
 }
 
 // Alter sends a request, and returns the error of the call or else that of its response.

@@ -3,7 +3,6 @@ package accesscontrol
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -139,27 +138,11 @@ permissions.`,
 	})
 }
 
-// isAnotherUser reports whether a user is known to exist, and is not the caller.
-func isAnotherUser(ctx context.Context, s *connection.Session, name string) bool {
-	all, err := s.ListUsers(ctx, &ops.ListUsersRequest{})
-	if err != nil || permission.CallerOf(ctx, s).User == permission.PrincipalOf(name) {
-		return false
-	}
-	return slices.ContainsFunc(all.Users, func(u ops.UserInfo) bool { return u.Name == name })
-}
-
 // deleteUser lists the ACLs first, since a caller that has deleted itself can no longer see whether any remain.
 func deleteUser(ctx context.Context, s *connection.Session, name string) error {
 	allowed, err := s.DescribeAcls(ctx, &ops.DescribeAclsRequest{Principal: permission.PrincipalOf(name), Permission: ops.Allow})
 	if err != nil {
 		return err
-	}
-	// Below feature level 9 a deleted user's name is open to OAuth tokens, so its permissions go first where they can.
-	if len(allowed.ACLs) > 0 && isAnotherUser(ctx, s, name) {
-		if _, err := deleteACLs(ctx, s.Client, allowed.ACLs); err != nil {
-			return err
-		}
-		allowed.ACLs = nil
 	}
 	answer, err := s.DeleteUser(ctx, &ops.DeleteUserRequest{Name: name})
 	if err != nil {

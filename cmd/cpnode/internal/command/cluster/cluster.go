@@ -63,7 +63,7 @@ voters would not be a quorum: start the other nodes first, or use --force.`,
 		request := &api.ClusterRemoveRequest{NodeID: args[0], Force: *force}
 		status, err := s.ClusterStatus(ctx, &api.ClusterStatusRequest{})
 		if err == nil {
-			request.AwaitDrain = status.FeatureLevel >= ops.HealthLevel
+			request.AwaitDrain = true
 			warnOfRemoval(s.Cmd, status, request.NodeID)
 		} else if ctx.Err() == nil { // the removal may still work
 			output.Warn(s.Cmd, "the node's broker was not checked, so its clients may get errors: "+connection.ExplainNoAnswer(err).Error())
@@ -88,13 +88,9 @@ voters would not be a quorum: start the other nodes first, or use --force.`,
 }
 
 func warnOfRemoval(cmd *cobra.Command, status *api.ClusterStatusResponse, node string) {
-	switch {
-	case !hasBrokerInService(status, node):
-	case !slices.ContainsFunc(status.Brokers, func(b api.BrokerStatus) bool { return b.Name != node && !b.Fenced }):
+	hasOtherBroker := slices.ContainsFunc(status.Brokers, func(b api.BrokerStatus) bool { return b.Name != node && !b.Fenced })
+	if hasBrokerInService(status, node) && !hasOtherBroker {
 		output.Warn(cmd, "the broker of "+node+" is the only broker in service, so its clients have no healthy broker to move to")
-	case status.FeatureLevel < ops.HealthLevel:
-		output.Warn(cmd, "the broker of "+node+" is in service, and below feature level 9 its clients may see the removal as "+
-			"a crash: if the other nodes are a quorum, stop the node with SIGTERM first, which moves the clients without errors")
 	}
 }
 

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/cpnode/cpnode/admin/acladmin"
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/cli"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/completion"
@@ -26,16 +25,12 @@ func UpgradeEffects(ctx context.Context, client *api.Client, level int64) (strin
 	if ops.SharesNames(uint64(level)) {
 		effects += namesStayShared
 	}
-	return effects + groupACLsBegin, err
+	return effects, err
 }
 
 const namesStayShared = `With OAuth, a token with the same name as a stored user, such as a broker's user, will still get that
 user's ACLs.
 Set sasl.oauthbearer.shared.names to reject on every node and broker, unless that is intended.
-`
-
-const groupACLsBegin = `ACLs will be able to refer to the groups in OAuth tokens. Upgrade all brokers before you add a deny ACL for a group:
-` + acladmin.OlderBrokersStop + `.
 `
 
 func effectsUpToLevel8(ctx context.Context, client *api.Client, level int64) (string, error) {

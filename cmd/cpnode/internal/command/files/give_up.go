@@ -20,7 +20,6 @@ import (
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/output"
 	"github.com/cpnode/cpnode/internal/storeio/storeretry"
 	"github.com/cpnode/cpnode/objectstore"
-	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/scrub"
 )
 
@@ -45,7 +44,7 @@ undone, so first try cpnode archive repair with each copy that you have.
 
 Without object keys, the command selects all missing or truncated objects, and the objects that
 cpnode cluster status lists. It checks the store (configured as for serve), examines each object
-again, and lists the affected records before it asks for confirmation. Requires feature level 11.
+again, and lists the affected records before it asks for confirmation.
 
 The command skips an object, and exits 1, if the object's records may still exist: the copy at
 repair.copy.url has the object, the bucket has a delete marker for the object, the status lists the
@@ -86,10 +85,6 @@ object in an archive tier or under an unavailable encryption key is never given 
 
 // findCandidates returns the missing and corrupt objects, once it has checked that the store can be trusted.
 func findCandidates(ctx context.Context, target *damage.Target) ([]scrub.Finding, error) {
-	if level := target.Status.FeatureLevel; level < ops.LostRecordsLevel {
-		return nil, fmt.Errorf("giving up records needs feature level %d, and the cluster is at %d: run %s cluster upgrade first",
-			ops.LostRecordsLevel, level, cli.Program)
-	}
 	if slices.ContainsFunc(target.Keys, func(key string) bool { return strings.HasPrefix(key, walk.TablesPrefix) }) {
 		return nil, errors.New("a table file cannot be given up: drop the table, and enable it again")
 	}

@@ -2,7 +2,6 @@ package files
 
 import (
 	"context"
-	"errors"
 
 	"github.com/spf13/cobra"
 
@@ -10,7 +9,6 @@ import (
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/connection"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/guard"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/output"
-	"github.com/cpnode/cpnode/ops"
 )
 
 func filesReleaseCommand() *cobra.Command {
@@ -27,9 +25,6 @@ command releases all holds immediately. The backups can then lose records.`,
 			return err
 		}
 		response, err := s.ReleaseObjects(ctx, &api.ReleaseObjectsRequest{All: true})
-		if ops.HasCode(err, ops.UnknownOperation) {
-			return errors.New("the cluster has no holds: holds require release 0.5.0 on all nodes, and then cpnode cluster upgrade")
-		}
 		return s.Report(response, err, func(p *output.Printer) { p.Line("released " + output.Counted(response.Released, "hold")) })
 	})
 }

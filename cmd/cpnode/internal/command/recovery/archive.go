@@ -240,7 +240,7 @@ func warnOfDisabledArchive(cmd *cobra.Command, a api.ArchiveStatus) {
 	}
 }
 
-// claimedPrefix has no location if the leader is of an earlier release, or embedded with a store of its own.
+// claimedPrefix has no location if the leader is embedded with a store of its own.
 func claimedPrefix(a api.ArchiveStatus) string {
 	return strings.TrimSpace("its object store prefix " + a.Location)
 }

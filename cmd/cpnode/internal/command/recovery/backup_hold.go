@@ -2,7 +2,6 @@ package recovery
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
@@ -13,7 +12,6 @@ import (
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/cli"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/connection"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/output"
-	"github.com/cpnode/cpnode/ops"
 )
 
 // releaseTimeout bounds the release of a failed backup's hold, which also runs after Ctrl-C.
@@ -43,8 +41,6 @@ func holdObjects(ctx context.Context, s *connection.Session, keep time.Duration)
 		return *hold, nil
 	case keep == 0:
 		return api.HoldObjectsResponse{}, nil
-	case ops.HasCode(err, ops.UnknownOperation):
-		return api.HoldObjectsResponse{}, errors.New("--keep: needs release 0.5.0 on all nodes, and then cpnode cluster upgrade")
 	}
 	return api.HoldObjectsResponse{}, fmt.Errorf("--keep: %w", err)
 }

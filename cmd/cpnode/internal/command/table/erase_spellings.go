@@ -8,7 +8,6 @@ import (
 
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/output"
-	"github.com/cpnode/cpnode/ops"
 )
 
 // findOtherSpellings returns the other spellings of the erasure's columns, if any of them has a value that is to be erased.
@@ -18,11 +17,6 @@ func (e *erasure) findOtherSpellings(ctx context.Context, columns []string) (pat
 		request := &api.CountTableRowsRequest{TableID: e.table.TableID, Columns: columns, Digests: e.parts[i].digests, OtherSpellings: true}
 		for more := true; more; more = request.After != "" {
 			page, err := e.s.CountTableRows(ctx, request)
-			if ops.HasCode(err, ops.InvalidRequest) && strings.Contains(err.Error(), "other_spellings") { // it does not know the field
-				output.Warn(e.s.Cmd, "a node of an earlier release cannot search other spellings "+
-					"of the columns; specify each spelling in --column")
-				return nil, nil
-			}
 			if err != nil {
 				return nil, err
 			}

@@ -78,8 +78,6 @@ func warnOfLostColumns(ctx context.Context, s *connection.Session, t *ops.TableI
 	}
 	preview, err := previewRewrite(ctx, s, t)
 	switch {
-	case ops.HasCode(err, ops.UnknownOperation): // a cluster with a node of an earlier release does neither
-		return nil
 	case ops.HasCode(err, ops.InvalidRequest), ops.HasCode(err, ops.Internal):
 		output.Warn(s.Cmd, fmt.Sprintf("the rewrite may drop empty columns, which cannot be listed: %v", err))
 		return nil

@@ -24,9 +24,9 @@ func compactCommand() *cobra.Command {
 		Long: `Marks a topic for log compaction, which permanently deletes records that are
 superseded by a later record with the same key. From then on the topic rejects
 records without a key. This command is needed only for a topic that got
-cleanup.policy=compact before feature level 7, or while compaction.enable was false.
-Other topics are marked when they get that policy. To stop compaction, remove compact
-from the policy.`,
+cleanup.policy=compact before its cluster supported compaction, or while
+compaction.enable was false. Other topics are marked when they get that policy.
+To stop compaction, remove compact from the policy.`,
 		Example: "  cpnode topic compact prices\n  cpnode topic compact prices --yes -o json",
 	}
 	yes := guard.AddYesFlag(c)

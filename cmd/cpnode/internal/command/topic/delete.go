@@ -26,9 +26,8 @@ its name can be reused. Its records are kept for topic.undelete.window.ms (one d
 during which a user with the permission alter on the cluster can restore it with
 cpnode topic undelete. The topic is then purged; see cpnode purge.
 
-Deletion is permanent with --now, for a topic whose partitions are registered with
-brokers, and below feature level 5. The confirmation prompt states whether the
-deletion is permanent.`,
+Deletion is permanent with --now, and for a topic whose partitions are registered
+with brokers. The confirmation prompt states whether the deletion is permanent.`,
 		Example: "  cpnode topic delete orders\n  cpnode topic delete orders --now --yes",
 	}
 	yes := guard.AddYesFlag(c)

@@ -70,7 +70,7 @@ may describe.`,
 			return s.Print(all, func(p *output.Printer) { topicinfo.PrintDeleted(p, all.Topics, "no deleted topics can be restored") })
 		}
 		overview, err := overviewWithRates(ctx, s.Client, view)
-		if err != nil && ctx.Err() == nil && !ops.HasCode(err, ops.UnknownOperation) {
+		if err != nil && ctx.Err() == nil {
 			output.Warn(s.Cmd, "no sizes: "+connection.ExplainNoAnswer(err).Error())
 		}
 		if overview.TopicCount > survey.MaxRows {

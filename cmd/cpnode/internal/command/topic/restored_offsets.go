@@ -3,6 +3,7 @@ package topic
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -137,9 +138,6 @@ func readLeaderEpochs(ctx context.Context, client *api.Client, topics []*ops.Des
 	all := &api.GetLeaderEpochsResponse{}
 	for page := range slices.Chunk(logs, epochPageSize) {
 		response, err := client.GetLeaderEpochs(ctx, &api.GetLeaderEpochsRequest{Requests: page})
-		if ops.HasCode(err, ops.UnknownOperation) {
-			return nil, fmt.Errorf("%w; upgrade the nodes to 0.8.0 or later, which also shows the restores of earlier releases", err)
-		}
 		if err != nil {
 			return nil, err
 		}
@@ -153,8 +151,7 @@ func readLeaderEpochs(ctx context.Context, client *api.Client, topics []*ops.Des
 // offsetsAtRestore returns the end offsets at the restore that began an epoch. The epoch 0 selects the latest restore.
 func offsetsAtRestore(topics []*ops.DescribeTopicResponse, epochs *api.GetLeaderEpochsResponse, epoch int32) (*restoredOffsets, error) {
 	if epochs.LeaderEpoch == 0 {
-		return nil, fmt.Errorf("the cluster was never restored or recovered, or only below feature level %d, which records no offsets",
-			ops.ArchiveLevel)
+		return nil, errors.New("the cluster was never restored or recovered, or only by a release that recorded no offsets for it")
 	}
 	epoch = cmp.Or(epoch, epochs.LeaderEpoch)
 	result := &restoredOffsets{Restore: restoreOf(epoch), Restores: knownRestores(epochs), Partitions: []restoredPartition{}}

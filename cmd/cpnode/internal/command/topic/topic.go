@@ -91,21 +91,12 @@ replicas are reported to Kafka clients.`,
 	})
 }
 
-// createWithReplicas creates the topic also where its replication factor cannot be kept, as the Kafka listener does.
+// createWithReplicas creates or updates a topic. It ignores the replication factor of an existing topic, with a warning.
 func createWithReplicas(ctx context.Context, s *connection.Session, topic ops.CreateTopic, exists bool) (*ops.CreateTopicsResponse, error) {
-	if topic.ReplicationFactor == 0 {
-		return topicadmin.Create(ctx, s.Client, topic)
+	if exists && topic.ReplicationFactor != 0 {
+		output.Warn(s.Cmd, "--replication-factor is ignored: it applies to a new topic only")
+		topic.ReplicationFactor = 0
 	}
-	reason := "it applies to a new topic only"
-	if !exists {
-		answer, err := topicadmin.Create(ctx, s.Client, topic)
-		if !ops.HasCode(err, ops.UnsupportedFeatureLevel) {
-			return answer, err
-		}
-		reason = fmt.Sprintf("it requires feature level %d; see `%s cluster upgrade`", ops.ReplicationFactorLevel, cli.Program)
-	}
-	output.Warn(s.Cmd, "--replication-factor is ignored: "+reason)
-	topic.ReplicationFactor = 0
 	return topicadmin.Create(ctx, s.Client, topic)
 }
 

@@ -97,10 +97,6 @@ func (e *Embedded) countRowsOf(
 		return nil, err
 	}
 	response.KeepMs = hooks.Keep().Milliseconds()
-	// A broker of an earlier release may serve the erasure, and expires all history.
-	if e.FeatureLevel() < ops.TableMissesLevel && !r.OtherSpellings {
-		response.HistoryThrough = t.CommittedAt
-	}
 	return response, nil
 }
 

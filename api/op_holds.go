@@ -28,8 +28,8 @@ func (e *Embedded) erasureBoundMs() int64 {
 }
 
 // HoldObjectsRequest keeps the objects that the state refers to, for a backup that is taken afterwards. Until the hold
-// ends, get-files-to-delete lists no file that is marked after it began. A hold needs feature level 9, and is rejected if
-// it would break `reclaim.max.dead.age.ms`.
+// ends, get-files-to-delete lists no file that is marked after it began. A hold is rejected if it would break
+// `reclaim.max.dead.age.ms`.
 type HoldObjectsRequest struct {
 	KeepMs int64 `json:"keep_ms" default:"0" min:"0" doc:"How long to hold the objects, up to ten years. 0 only reports complete_until."`
 }
@@ -155,10 +155,6 @@ func releaseObjects(ctx context.Context, e *Embedded, r *ReleaseObjectsRequest) 
 
 // updateHolds proposes a change of the holds.
 func (e *Embedded) updateHolds(ctx context.Context, update ops.UpdateHolds) (ops.HoldsUpdated, error) {
-	if level := e.node.FeatureLevel(); level < ops.HoldsLevel {
-		return ops.HoldsUpdated{}, ops.Errorf(ops.UnsupportedFeatureLevel,
-			"holds on objects need feature level %d, and the cluster is at %d: run cpnode cluster upgrade", ops.HoldsLevel, level)
-	}
 	result, err := e.node.Propose(ctx, &update)
 	updated, _ := result.Answer.(ops.HoldsUpdated)
 	return updated, err

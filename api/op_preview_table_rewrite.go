@@ -44,7 +44,7 @@ func previewTableRewrite(
 	if err != nil {
 		return nil, readInfo, err
 	}
-	if e.FeatureLevel() < ops.TableMissesLevel || hooks.PreviewRewrite == nil {
+	if hooks.PreviewRewrite == nil {
 		return &PreviewTableRewriteResponse{Empty: []string{}, Rounded: []string{}}, readInfo, nil
 	}
 	response, err := hooks.PreviewRewrite(ctx, &t.TableInfo, r)

@@ -932,8 +932,8 @@ func (o Operations) GetOverview(ctx context.Context, r *GetOverviewRequest, opts
 }
 
 // HoldObjects keeps the objects that the state refers to, for a backup that is taken afterwards. Until the hold
-// ends, get-files-to-delete lists no file that is marked after it began. A hold needs feature level 9, and is rejected if
-// it would break `reclaim.max.dead.age.ms`.
+// ends, get-files-to-delete lists no file that is marked after it began. A hold is rejected if it would break
+// `reclaim.max.dead.age.ms`.
 func (o Operations) HoldObjects(ctx context.Context, r *HoldObjectsRequest, opts ...Option) (*HoldObjectsResponse, error) {
 	return do[HoldObjectsResponse](ctx, o.by, "hold-objects", r, opts)
 }
@@ -976,8 +976,7 @@ func (o Operations) ReleaseObjects(ctx context.Context, r *ReleaseObjectsRequest
 }
 
 // ReportHealth reports the health of a node or a broker to the leader, and returns whether other processes can take over
-// its work. cpnode's own processes send this request every few seconds, from feature level 9. The leader keeps the report only
-// in memory.
+// its work. cpnode's own processes send this request every few seconds. The leader keeps the report only in memory.
 func (o Operations) ReportHealth(ctx context.Context, r *ReportHealthRequest, opts ...Option) (*ReportHealthResponse, error) {
 	return do[ReportHealthResponse](ctx, o.by, "report-health", r, opts)
 }

@@ -21,9 +21,6 @@ const claimRetry = time.Minute
 // Claim makes this cluster the owner of the prefix, including the objects of the clusters that this cluster was restored from. All other
 // owners are ended. If the archive is disabled, the cluster becomes the owner without an archive.
 func (a *Archiver) Claim(ctx context.Context) error {
-	if level := a.node.FeatureLevel(); level < ops.ArchiveLevel {
-		return errLevel(level)
-	}
 	return a.inTerm(ctx, func(t *term) error { return t.takeOver(ctx) })
 }
 
@@ -37,21 +34,15 @@ func (a *Archiver) Abandon(ctx context.Context) error {
 	})
 }
 
-func errLevel(level uint64) error {
-	return ops.Errorf(ops.UnsupportedFeatureLevel, "the archive needs feature level %d, and the cluster is at %d: run cpnode cluster upgrade", ops.ArchiveLevel, level)
-}
-
 // whyNoArchive returns an error explaining why a successful step did not write an archive.
 func (t *term) whyNoArchive() error {
 	lineage := t.node.Lineage()
-	switch level := t.node.FeatureLevel(); {
+	switch {
 	// The cluster is read-only, or has ended.
 	case ops.NotOwner(lineage) != nil:
 		return ops.NotOwner(lineage)
 	case lineage.Archive == store.ArchiveAbandoned:
 		return ops.Errorf(ops.InvalidRequest, "the archive was abandoned: cpnode archive claim starts a new one")
-	case level < ops.ArchiveLevel:
-		return errLevel(level)
 	}
 	return ops.Errorf(ops.InvalidRequest, "archive.enable is false on the leader")
 }
@@ -65,7 +56,7 @@ func (t *term) settleOwnership(ctx context.Context, now bool) error {
 			return err
 		}
 	}
-	if t.node.Lineage().Archive != store.ArchiveNone || !t.config.Enable || t.node.FeatureLevel() < ops.ArchiveLevel {
+	if t.node.Lineage().Archive != store.ArchiveNone || !t.config.Enable {
 		return nil
 	}
 	t.health.fallBehind()

@@ -14,13 +14,9 @@ import (
 	"github.com/cpnode/cpnode/raftnode"
 )
 
-const (
-	// concurrentUploads is how many full segments are uploaded in parallel, to keep up with a log that grows faster than a single PUT
-	// can upload.
-	concurrentUploads = 4
-	// concurrentUploadsLevel is the first feature level at which restores understand the keys of segments uploaded in parallel.
-	concurrentUploadsLevel = 9
-)
+// concurrentUploads is how many full segments are uploaded in parallel, to keep up with a log that grows faster than a single PUT can
+// upload.
+const concurrentUploads = 4
 
 // encodedSegment is a segment together with the content of the segment's object.
 type encodedSegment struct {
@@ -43,10 +39,9 @@ func (w *writer) upload(ctx context.Context, now bool) error {
 	return cmp.Or(w.putCollected(ctx, due), readErr)
 }
 
-// mayQueue reports whether one more segment can be uploaded in parallel with the queued segments and the pending segment. Parallel uploads
-// need concurrentUploadsLevel, because releases below that feature level cannot read the keys of such segments.
+// mayQueue reports whether one more segment can be uploaded in parallel with the queued segments and the pending segment.
 func (w *writer) mayQueue() bool {
-	return len(w.queued)+1 < concurrentUploads && w.node.FeatureLevel() >= concurrentUploadsLevel
+	return len(w.queued)+1 < concurrentUploads
 }
 
 // collect appends committed entries from the Raft log to the pending segment, until the segment is full or the log ends. w.next is the next

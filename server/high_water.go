@@ -10,7 +10,6 @@ import (
 	"github.com/cpnode/cpnode/internal/base/lograte"
 	"github.com/cpnode/cpnode/internal/base/sleep"
 	"github.com/cpnode/cpnode/objectstore"
-	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode"
 	"github.com/cpnode/cpnode/store"
 )
@@ -61,7 +60,7 @@ func (w *workerSet) startHighWater() {
 
 // writesArchive reports whether the cluster has an archive, or is about to.
 func (s *Server) writesArchive() bool {
-	return s.config.archives() && s.node.FeatureLevel() >= ops.ArchiveLevel && s.node.Lineage().Archive != store.ArchiveAbandoned
+	return s.config.archives() && s.node.Lineage().Archive != store.ArchiveAbandoned
 }
 
 // needsHighWater reports whether the mark must be maintained, which is so if the cluster has no archive that would reveal a copy.

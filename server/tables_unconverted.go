@@ -20,9 +20,6 @@ func (w *workerSet) watchConverters(ctx context.Context) {
 	plane := convertersOnly{w.plane, func(broker string) bool { return w.health.Converts(broker) }}
 	hadNone := false
 	for sleep.For(ctx, converterCheckInterval) == nil {
-		if plane.FeatureLevel() < ops.TablesLevel {
-			continue
-		}
 		listed, err := plane.ListTables(ctx, &ops.ListTablesRequest{}, api.Stale())
 		if err != nil { // a node that cannot read its state stops
 			continue

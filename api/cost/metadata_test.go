@@ -46,7 +46,7 @@ func TestMetadataIsTheMeasuredTrafficBetweenZones(t *testing.T) {
 		"a follower shares the leader's zone":             {func(c *Cluster) { c.Nodes[2].Zone = "zone-a" }, 1.5e6},
 		"a broker without a zone is in a zone of its own": {func(c *Cluster) { c.Brokers[0].Zone = "" }, 52e6},
 		"an unknown node is in another zone":              {func(c *Cluster) { c.Brokers[0].Usage.Metadata.ByNode[""] = 10e6 }, 3e6},
-		"an earlier release reports no traffic":           {func(c *Cluster) { c.Nodes[0].Usage.Metadata = nil }, 1e6},
+		"a process reports no traffic":                    {func(c *Cluster) { c.Nodes[0].Usage.Metadata = nil }, 1e6},
 	} {
 		c := withManyBatches()
 		test.change(c)

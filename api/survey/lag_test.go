@@ -56,7 +56,8 @@ func TestMergingHidesNoLag(t *testing.T) {
 
 func TestLagInBatchesThatWereMergedBelowLevel7(t *testing.T) {
 	s := newState(t)
-	require.NoError(t, s.store.Update(func(tx *store.WriteTx) error { tx.SetFeatureLevel(ops.LagLevel - 1); return nil }))
+	const levelOfRelease020 = 6 // its merged batches have no times, and stay in the state after an upgrade
+	require.NoError(t, s.store.Update(func(tx *store.WriteTx) error { tx.SetFeatureLevel(levelOfRelease020); return nil }))
 	s.create("a", 1)
 	for range 4 {
 		s.clock.Advance(10 * time.Second)

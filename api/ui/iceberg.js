@@ -13,7 +13,7 @@ import { listRows } from './survey.js';
 /** The response has all partitions, so a topic with thousands is asked less often. @param {string} topic @returns {Feed<IcebergTable>} */
 export const tableFeed = topic => new Feed(() => read('describe-table', { topic_name: topic }), t => 2000 + 3 * t.partitions.length);
 
-/** It is false too if the node rejects the request, for a missing permission or a low feature level. @param {Feed<IcebergTable>} feed */
+/** It is false too if the node rejects the request, for a missing permission. @param {Feed<IcebergTable>} feed */
 export const hasTable = feed => feed.value?.error === 'NONE';
 
 /** @param {IcebergField['type']} type @returns {string} */

@@ -172,8 +172,7 @@ groups:
         annotations:
           summary: "{{ $labels.job }}: a clock was wrong: new records get timestamps {{ $value | humanizeDuration }} in the future"
           action: >-
-            Make sure that all node clocks are now correct; the cluster clock is then reset within a minute. Below feature level 3 it
-            is not reset, and time-based retention is paused until real time catches up: run "cpnode cluster upgrade". See "Clocks" in
+            Make sure that all node clocks are now correct; the cluster clock is then reset within a minute. See "Clocks" in
             docs/operating.md.
 
       - alert: CpnodeDeletionByTimeWaits

@@ -14,7 +14,7 @@ import (
 const introduction = `# Operations
 
 The rules of each operation of the [HTTP API](http-api.md). ` + "`make docs`" + ` generates this page from the comments of the Go
-request types. [Feature levels](feature-levels.md) matter only in a cluster that is not fully upgraded.
+request types.
 `
 
 const adminIntroduction = `
@@ -25,17 +25,10 @@ These operations have no log entries of their own. Any node accepts them, and th
 
 // renderPage returns the content of docs/operations.md, the reference of all operations.
 func renderPage(operations, admin []method) []byte {
-	levels := map[string]uint64{}
-	for _, op := range ops.All() {
-		levels[op.Name] = op.FeatureLevel
-	}
 	out := bytes.NewBufferString(introduction)
 	out.WriteString(writePropertiesTable())
 	for _, m := range operations {
 		out.WriteString(m.section())
-		if level := levels[m.Operation()]; level > 1 {
-			fmt.Fprintf(out, "\nRequires feature level %d.\n", level)
-		}
 	}
 	out.WriteString(adminIntroduction)
 	for _, m := range admin {

@@ -68,4 +68,4 @@ const referenceRules = "\n" +
 	"its keys at any dot, and `peers` may be a list. `cpnode config example` prints a file with every key.\n\n" +
 	"A relative path is relative to the working directory. In a file, a path may begin with `${config.dir}/`, which stands for the\n" +
 	"directory of that file.\n\n" +
-	"In a cluster that is not fully upgraded, [some keys have no effect](feature-levels.md). The following tables list all keys.\n"
+	"The following tables list all keys.\n"

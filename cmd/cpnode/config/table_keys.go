@@ -9,7 +9,7 @@ var tableKeys = []Key{
 		"A client.properties file with schema.registry.url and credentials, for tables whose schemas are in an " +
 			"external schema registry. Use the same value on all brokers."},
 	{"table.conversion.enable", false, func(c *Config) value { return negated(&c.Tables.DisableConversion) },
-		"Whether this process's broker writes and maintains tables. From feature level 10, the other brokers immediately take " +
+		"Whether this process's broker writes and maintains tables. The other brokers immediately take " +
 			"over the work of a broker that has this key disabled. At least one broker must have it enabled."},
 	{"table.glue.database", false, func(c *Config) value { return text(&c.Tables.Glue.Database, "NAME") },
 		"An existing database in the AWS Glue Data Catalog, to which the leader publishes all tables; empty " +

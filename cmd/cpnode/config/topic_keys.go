@@ -42,7 +42,7 @@ var retentionKeys = []Key{
 func topicDefaultKeys() (keys []Key) {
 	for _, key := range topicconfig.DefaultableKeys {
 		field := func(c *Config) value { return topicDefault(&c.Node.Settings.NewTopics.Configs, key) }
-		keys = append(keys, Key{key.BrokerKey, false, field, "Default " + key.Name + " of each new topic, from feature level 12 on."})
+		keys = append(keys, Key{key.BrokerKey, false, field, "Default " + key.Name + " of each new topic."})
 	}
 	return keys
 }

@@ -49,7 +49,7 @@ func newLeader(t *testing.T, id string, glue *fakeglue.Glue) *leader {
 	l := &leader{T: t, id: id, state: state, glue: glue, database: fakeglue.Database, storeURL: storeURL, stop: func() {}}
 	l.metadata.Store(new(metadata))
 	l.update(func(tx *store.WriteTx) error {
-		tx.SetFeatureLevel(ops.TableGlueLevel)
+		tx.SetFeatureLevel(ops.FeatureLevel)
 		return nil
 	})
 	t.Cleanup(func() {

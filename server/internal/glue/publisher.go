@@ -27,8 +27,7 @@ const (
 // jobBackoff delays a failed job, so that the job does not block other jobs.
 var jobBackoff = backoff.Policy{First: time.Second, Max: listInterval}
 
-var errNotPublishing = errors.New("this cluster does not contact Glue, because it does not own its object store prefix, as in a drill, " +
-	"or is below feature level 12")
+var errNotPublishing = errors.New("this cluster does not contact Glue, because it does not own its object store prefix, as in a drill")
 
 // Config configures a Publisher.
 type Config struct {
@@ -204,7 +203,7 @@ func (p *Publisher) cycle(ctx context.Context, totals *Totals) error {
 	if err != nil {
 		return err
 	}
-	// The cluster does not own the tables' files, as in a disaster recovery drill, or the feature level is too low.
+	// The cluster does not own the tables' files, as in a disaster recovery drill.
 	if !c.mayPublish {
 		p.metrics.setGauges(nil, time.Time{})
 		return nil

@@ -53,8 +53,7 @@ type cluster struct {
 	id string
 	// owner is the ID that this cluster's entries share with the entries of the clusters that this cluster replaced.
 	owner string
-	// mayPublish is false in a disaster recovery drill, in any other cluster that does not own its object store prefix, and below
-	// ops.TableGlueLevel.
+	// mayPublish is false in a disaster recovery drill, and in any other cluster that does not own its object store prefix.
 	mayPublish bool
 	// inherits means that the cluster has taken over the prefix of an earlier cluster.
 	inherits bool
@@ -70,7 +69,7 @@ type cluster struct {
 func readCluster(tx *store.ReadTx, c cluster) (cluster, error) {
 	lineage, err := tx.Lineage()
 	c.position = position{lineage.LeaderEpoch, tx.Meta().AppliedIndex}
-	c.mayPublish = ops.OwnsTables(lineage) && tx.Meta().FeatureLevel >= ops.TableGlueLevel
+	c.mayPublish = ops.OwnsTables(lineage)
 	c.inherits = lineage.Inherits
 	return c, err
 }

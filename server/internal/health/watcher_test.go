@@ -14,14 +14,12 @@ import (
 
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/internal/health/outlier"
-	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/server/internal/storehealth"
 )
 
 // process is all that a Watcher sees. The tests change the process only while the watcher sleeps.
 type process struct {
 	sync.Mutex
-	level      uint64
 	reading    storehealth.Reading
 	wrongStore string
 	staleness  time.Duration
@@ -60,7 +58,6 @@ func (p *process) ReportHealth(_ context.Context, r *api.ReportHealthRequest, _ 
 	return locked(p, func() *api.ReportHealthResponse { return new(p.response) }), nil
 }
 
-func (p *process) FeatureLevel() uint64 { return locked(p, func() uint64 { return p.level }) }
 func (p *process) Read() storehealth.Reading {
 	return locked(p, func() storehealth.Reading { return p.reading })
 }
@@ -125,7 +122,7 @@ var (
 )
 
 func watch(t *testing.T, addresses ...Address) (*process, *Watcher) {
-	p := &process{level: ops.HealthLevel, leader: "b", response: api.ReportHealthResponse{HasSuccessor: true, NextLeader: "c"}}
+	p := &process{leader: "b", response: api.ReportHealthResponse{HasSuccessor: true, NextLeader: "c"}}
 	w := New(Config{
 		Name: "a", Addresses: addresses, Plane: p, Store: p, StoreFailover: true, WrongStore: p.WrongStore, Node: p,
 		Broker: func() Broker { return p }, Logger: slog.New(slog.DiscardHandler),
@@ -144,7 +141,7 @@ func TestWhatMovesWork(t *testing.T) {
 		"the disk hangs":     {func(p *process) { p.hangs = true }, true},
 		"the store is wrong": {func(p *process) {
 			p.wrongStore = "another prefix"
-			p.level = 0
+			p.deaf = true
 		}, true},
 		"an election": {func(p *process) {
 			p.leader = ""
@@ -159,10 +156,6 @@ func TestWhatMovesWork(t *testing.T) {
 		"an overload":        {func(p *process) { p.reading.Stuck = time.Minute }, false},
 		"silent connections": {func(p *process) { p.reading.Silent = "no progress" }, false},
 		"a lost object":      {func(p *process) { p.reading.Unreadable = "missing" }, false},
-		"an earlier level": {func(p *process) {
-			p.reading = lost
-			p.level = ops.HealthLevel - 1
-		}, false},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			p, w := watch(t)
@@ -258,7 +251,7 @@ func TestABrokerWithTheWrongStoreReturnsOnlyWhenThatHasEnded(t *testing.T) {
 
 func TestWithoutFailoverTheStoreMovesNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p := &process{level: ops.HealthLevel, leading: true, reading: lost}
+		p := &process{leading: true, reading: lost}
 		p.response = api.ReportHealthResponse{HasSuccessor: true, NextLeader: "c"}
 		config := Config{Name: "a", Plane: p, Store: p, Node: p, WrongStore: p.WrongStore, Broker: func() Broker { return p }}
 		config.Logger = slog.New(slog.DiscardHandler)
@@ -333,7 +326,7 @@ func TestAStaleBrokerThatLosesItsSessionRaisesTheAlert(t *testing.T) {
 
 func TestABrokerThatHearsNoNodeSaysSo(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p := &process{level: ops.HealthLevel}
+		p := &process{}
 		config := Config{Name: "x", Plane: p, WrongStore: p.WrongStore, Broker: func() Broker { return p }}
 		config.Logger = slog.New(slog.DiscardHandler)
 		go New(config).Run(t.Context())

@@ -131,7 +131,7 @@ func (f *Feed) findTopic() (topic *feedTopic, _ error) {
 		}
 		row, _, err := tx.Topic(id)
 		if err != nil || !row.OffsetsFeed {
-			f.reportOrdinary(tx, id, &row)
+			f.reportOrdinary(id, &row)
 			return err
 		}
 		// While the object store is unavailable, inline records accumulate in the state. Leave that capacity to producers.
@@ -145,12 +145,10 @@ func (f *Feed) findTopic() (topic *feedTopic, _ error) {
 	return topic, err
 }
 
-// reportOrdinary warns, once per topic ID, that a regular topic named __consumer_offsets from an earlier release gets no offsets. The
-// warning is skipped until the feature level supports the feed. A classic topic, which is stored in brokers' local logs, gets no warning,
-// because the classic brokers fill the topic.
-func (f *Feed) reportOrdinary(tx *store.ReadTx, id store.TopicID, row *store.Topic) {
-	couldBeReplaced := row.Origin == store.OriginDiskless && tx.Meta().FeatureLevel >= ops.OffsetsFeedLevel
-	if couldBeReplaced && id != f.ordinary {
+// reportOrdinary warns, once per topic ID, that a regular topic named __consumer_offsets from an earlier release gets no offsets. A
+// classic topic, which is stored in brokers' local logs, gets no warning, because the classic brokers fill the topic.
+func (f *Feed) reportOrdinary(id store.TopicID, row *store.Topic) {
+	if row.Origin == store.OriginDiskless && id != f.ordinary {
 		f.ordinary = id
 		f.worker.Logger.Warn("this topic is a regular topic from an earlier release, and receives no offsets; "+
 			"delete it and create it again if tools need to read offsets from it", "topic", topicname.Offsets)

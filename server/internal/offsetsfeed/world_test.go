@@ -70,7 +70,7 @@ func newWorld(t *testing.T) *world {
 	w := &world{T: t, state: state, bucket: &countedBucket{Store: objectstore.NewMemory(nil)}, settings: ops.DefaultSettings()}
 	w.settings.InlineBytes = ops.DefaultInlineBytes
 	w.update(func(tx *store.WriteTx) error {
-		tx.SetFeatureLevel(ops.OffsetsFeedLevel)
+		tx.SetFeatureLevel(ops.FeatureLevel)
 		return nil
 	})
 	w.createTopic(ordersID, "orders", 1, nil)

@@ -45,8 +45,6 @@ func NewScrubber(repairer *Repairer, period time.Duration) *Scrubber {
 		objects: m.Counter("read_objects_total", "Objects and table files that the scrub has read."),
 		scanned: m.Counter("read_bytes_total", "Bytes that the scrub has read."),
 	}
-	m.GaugeFunc("damaged_objects", "Equal to cpnode_repairer_lost_objects while the scrub is enabled.",
-		func() float64 { return float64(s.Status().Damaged) })
 	m.GaugeFunc("lag_periods", "On the leader: how far the scrub is behind schedule, as a fraction of its period.",
 		func() float64 { return float64(s.Status().LagMs) / float64(period.Milliseconds()) })
 	return s

@@ -363,15 +363,6 @@ groups:
             Follow the action for CpnodeObjectsLost. If that alert is not firing, find the object's key in the broker's log, and compare
             the broker's object.store.* settings with the leader's.
 
-      - alert: CpnodeScrubFindsDamage
-        expr: max by (job) (cpnode_scrubber_damaged_objects) > 0
-        for: 2m
-        labels: {severity: critical}
-        annotations:
-          summary: "{{ $labels.job }}: the scrub has found missing or corrupt objects"
-          action: >-
-            Follow the action for CpnodeObjectsLost, which fires for the same objects. "cpnode cluster status" lists the objects.
-
       - alert: CpnodeScrubBehind
         expr: max by (job) (cpnode_scrubber_lag_periods) > 0.25
         for: 10m

@@ -665,15 +665,6 @@ tests:
       - {expr: 'count(ALERTS{alertstate="firing"})', eval_time: 25m, exp_samples: []}
       - {expr: 'ALERTS{alertstate="firing"}', eval_time: 35m, exp_samples: [{labels: 'ALERTS{alertname="CpnodeRepairCopyFailing", alertstate="firing", job="bad", severity="warning"}', value: 1}]}
 
-  - name: the scrub finds damage
-    interval: 1m
-    input_series:
-      - {series: 'cpnode_scrubber_damaged_objects{job="cpnode", instance="leader"}', values: '0x10 1x30'}
-      - {series: 'cpnode_scrubber_damaged_objects{job="cpnode", instance="follower"}', values: '0x40'}
-    promql_expr_test:
-      - {expr: 'count(ALERTS{alertstate="firing"})', eval_time: 8m, exp_samples: []}
-      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 14m, exp_samples: [{labels: 'ALERTS{alertname="CpnodeScrubFindsDamage", alertstate="firing", job="cpnode", severity="critical"}', value: 1}]}
-
   - name: the scrub is behind
     interval: 1m
     input_series:

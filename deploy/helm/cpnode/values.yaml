@@ -1,6 +1,6 @@
 image:
   repository: registry.example.org/cpnode
-  tag: "" # defaults to the chart's version; with a tag before 0.5.0, the operator and the hooks still use the chart's version
+  tag: "" # defaults to the chart's version
   pullSecrets: []
 
 namespaceOverride: "" # defaults to the release's namespace

@@ -77,9 +77,8 @@ func (l *brokerLogin) save(ctx context.Context, issuedFor string) error {
 	return l.patch(ctx, l.path("secrets", l.Name+"-broker-token"), object{"stringData": data})
 }
 
-// reconcile takes one step towards a broker user that has the Secret's token and no other. Nodes of the chart of 0.4.0 make
-// that user an administrator again and again, so it is demoted only once allUpdated.
-func (l *brokerLogin) reconcile(ctx context.Context, cluster *api.Client, allUpdated bool) error {
+// reconcile takes one step towards a broker user that has the Secret's token and no other.
+func (l *brokerLogin) reconcile(ctx context.Context, cluster *api.Client) error {
 	all, err := cluster.ListUsers(ctx, &ops.ListUsersRequest{})
 	if err != nil {
 		return err
@@ -90,11 +89,6 @@ func (l *brokerLogin) reconcile(ctx context.Context, cluster *api.Client, allUpd
 	}
 	if err := grantBrokerPermissions(ctx, cluster); err != nil {
 		return err
-	}
-	if user.Role == ops.RoleAdmin && allUpdated {
-		if err := accessError(cluster.PutUser(ctx, &ops.PutUserRequest{Name: brokerUser, Role: ops.RoleUser})); err != nil {
-			return err
-		}
 	}
 	current := slices.IndexFunc(user.Tokens, func(t ops.TokenInfo) bool { return t.TokenID == tokenID(l.token) })
 	if current < 0 {

@@ -62,16 +62,16 @@ func (l *loginTest) patchSecret(w http.ResponseWriter, r *http.Request) {
 	l.secret.Store(&patch.StringData)
 }
 
-func (l *loginTest) reconcile(allUpdated bool) error {
+func (l *loginTest) reconcile() error {
 	data := *l.secret.Load()
 	login := brokerLogin{operator: l.operator, token: data["token"], issuedFor: data["fingerprint"], password: l.password}
-	return login.reconcile(l.Context(), l.cluster, allUpdated)
+	return login.reconcile(l.Context(), l.cluster)
 }
 
 // settle runs passes until nothing changes, and returns the IDs of the tokens that the cluster accepts.
 func (l *loginTest) settle() (ids []string) {
 	for range 3 {
-		require.NoError(l, l.reconcile(true))
+		require.NoError(l, l.reconcile())
 	}
 	for _, token := range l.user().Tokens {
 		ids = append(ids, token.TokenID)
@@ -110,7 +110,7 @@ func TestATokenThatMissedTheSecretIsRevoked(t *testing.T) {
 	l.password = "the second password"
 	l.readOnly.Store(true)
 	for range 3 {
-		require.Error(t, l.reconcile(true))
+		require.Error(t, l.reconcile())
 		require.Len(t, l.user().Tokens, 2)
 	}
 	require.Equal(t, first, l.brokersToken())
@@ -127,13 +127,4 @@ func TestARevokedTokenDoesNotReturn(t *testing.T) {
 	accepted := l.settle()
 	require.Equal(t, []string{l.brokersToken()}, accepted)
 	require.NotEqual(t, leaked, l.brokersToken())
-}
-
-func TestTheBrokersUserIsDemotedAfterTheRollout(t *testing.T) {
-	l := newLoginTest(t)
-	require.NoError(t, accessError(l.cluster.PutUser(t.Context(), &ops.PutUserRequest{Name: brokerUser, Role: ops.RoleAdmin})))
-	require.NoError(t, l.reconcile(false))
-	require.Equal(t, ops.RoleAdmin, l.user().Role)
-	require.NoError(t, l.reconcile(true))
-	require.Equal(t, ops.RoleUser, l.user().Role)
 }

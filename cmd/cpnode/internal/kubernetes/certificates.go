@@ -13,8 +13,6 @@ import (
 )
 
 const (
-	// namesAnnotation marks the certificates of the chart of 0.4.0.
-	namesAnnotation = "checksum/names"
 	// changedAnnotation is when a certificate's Secret last got another issuer or other trusted CAs.
 	changedAnnotation = "cpnode/authorities-changed"
 	// issuersAnnotation and trustedAnnotation describe the versions of the Secret that pods may have had at that time. They hold

@@ -42,9 +42,9 @@ type statefulSet struct {
 		VolumeClaimTemplates      []claim
 	}
 	Status struct {
-		ObservedGeneration                       int64
-		UpdateRevision                           string
-		Replicas, ReadyReplicas, UpdatedReplicas int
+		ObservedGeneration             int64
+		UpdateRevision                 string
+		ReadyReplicas, UpdatedReplicas int
 	}
 }
 

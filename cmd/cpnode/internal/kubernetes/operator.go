@@ -136,8 +136,7 @@ func (o *operator) reconcile(ctx context.Context, r *rollout, login *brokerLogin
 		err = o.replace(ctx, r, next.replace)
 	}
 	if r.cluster != nil {
-		allUpdated := r.set.Status.UpdatedReplicas == r.set.Status.Replicas
-		err = errors.Join(err, o.join(ctx, cluster, r), login.reconcile(ctx, cluster, allUpdated))
+		err = errors.Join(err, o.join(ctx, cluster, r), login.reconcile(ctx, cluster))
 	}
 	return describe(r, next, err), err
 }

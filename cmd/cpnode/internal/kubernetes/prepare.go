@@ -32,18 +32,6 @@ type Plan struct {
 	Certificates []Certificate
 }
 
-// secrets returns the suffixes of the Secrets that the chart generates. The hook may read no others.
-func (p Plan) secrets() []string {
-	suffixes := slices.Clone(p.Authorities)
-	for _, c := range p.Certificates {
-		suffixes = append(suffixes, c.Secret)
-	}
-	if p.Passwords {
-		suffixes = append(suffixes, "passwords")
-	}
-	return suffixes
-}
-
 // change is a write that has been decided on.
 type change struct {
 	description string
@@ -71,7 +59,7 @@ func Prepare(ctx context.Context, r Release, plan Plan, out io.Writer) error {
 	var changes []change
 	// The volumes come last, because the StatefulSet is then absent until Helm creates it.
 	for _, decide := range []func(context.Context, Plan) ([]change, error){
-		r.keepLegacyObjects, r.generatePasswords, r.issueCertificates, r.handOverReplicas, r.resizeVolumes,
+		r.generatePasswords, r.issueCertificates, r.handOverReplicas, r.resizeVolumes,
 	} {
 		more, err := decide(ctx, plan)
 		if err != nil {
@@ -182,34 +170,4 @@ func keepAnnotations() map[string]string {
 		"argocd.argoproj.io/sync-options":    "Prune=false",
 		"argocd.argoproj.io/compare-options": "IgnoreExtraneous",
 	}
-}
-
-// keepLegacyObjects protects what the chart of 0.4.0 rendered. Its pods need the ConfigMap for as long as they may restart.
-func (r Release) keepLegacyObjects(ctx context.Context, plan Plan) (changes []change, _ error) {
-	paths := []string{r.path("configmaps", r.Name)}
-	for _, suffix := range plan.secrets() {
-		paths = append(paths, r.path("secrets", r.Name+"-"+suffix))
-	}
-	for _, path := range paths {
-		present, err := get[resource](ctx, r.Client, path)
-		if err != nil {
-			return nil, err
-		}
-		if present == nil || !wasRendered(present.Metadata, r.Name) {
-			continue
-		}
-		changes = append(changes, change{"keeping " + present.Metadata.Name, func(ctx context.Context) error {
-			return r.patch(ctx, path, object{"metadata": object{"annotations": keepAnnotations()}})
-		}})
-	}
-	return changes, nil
-}
-
-// wasRendered reports whether an object is one that the chart of 0.4.0 rendered, and that is not protected yet.
-func wasRendered(m metadata, release string) bool {
-	if m.Annotations["argocd.argoproj.io/sync-options"] != "" {
-		return false
-	}
-	_, isCertificate := m.Annotations[namesAnnotation]
-	return m.Name == release || isCertificate || m.Annotations["helm.sh/resource-policy"] == "keep"
 }

@@ -107,35 +107,19 @@ helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded{{ if and $prints
 - --overlap={{ .Values.secretOverlapSeconds | default 300 }}s
 {{- end }}
 
-{{/* Is empty unless image.tag names a release that has neither cpnode kubernetes nor broker.rack.file. */}}
-{{- define "cpnode.hasOldImage" -}}
-{{ regexFind "^v?0\\.[0-4]\\." .Values.image.tag }}
-{{- end }}
-
-{{- define "cpnode.container" -}}
-image: {{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}
-{{ include "cpnode.containerSettings" . }}
-{{- end }}
-
-{{/* A container that runs cpnode kubernetes. */}}
-{{- define "cpnode.toolContainer" -}}
-{{- $tag := ternary .Values.image.tag "" (empty (include "cpnode.hasOldImage" .)) -}}
-image: {{ .Values.image.repository }}:{{ $tag | default .Chart.AppVersion }}
-{{ include "cpnode.containerSettings" . }}
-{{- end }}
-
 {{- define "cpnode.certificateContainer" -}}
 # Stops a rollout at its first pod if clients would reject the new certificate.
 - name: certificate
   args: [kubernetes, certificate, {{ .host }}]
-  {{- include "cpnode.toolContainer" .root | nindent 2 }}
+  {{- include "cpnode.container" .root | nindent 2 }}
   {{- include "cpnode.toolResources" .root | nindent 2 }}
   volumeMounts:
     - {name: config, mountPath: /etc/cpnode, readOnly: true}
 {{- end }}
 
 {{/* Ends in the list of variables, which the callers continue. */}}
-{{- define "cpnode.containerSettings" -}}
+{{- define "cpnode.container" -}}
+image: {{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}
 securityContext:
   allowPrivilegeEscalation: false
   readOnlyRootFilesystem: true

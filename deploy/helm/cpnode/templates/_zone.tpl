@@ -3,8 +3,7 @@ Is empty unless pods ask the API server for their zone. From 1.35 on, Kubernetes
 does not turn this on by itself, because whoever runs it may not be allowed to create a ClusterRole.
 */}}
 {{- define "cpnode.zoneLookup" -}}
-{{- if include "cpnode.hasOldImage" . }}
-{{- else if kindIs "bool" .Values.zoneLookup }}
+{{- if kindIs "bool" .Values.zoneLookup }}
 {{- ternary "true" "" .Values.zoneLookup }}
 {{- else if semverCompare "<1.35.0-0" .Capabilities.KubeVersion.Version }}
 {{- $nodes := lookup "apps/v1" "StatefulSet" (include "cpnode.namespace" .) .Release.Name }}

@@ -43,7 +43,7 @@ spec:
             - --config=/etc/cpnode/cpnode.yaml
             {{- include "cpnode.listeners" (dict "host" $host "external" $.Values.external) | nindent 12 }}
             {{- end }}
-          {{- include "cpnode.toolContainer" $ | nindent 10 }}
+          {{- include "cpnode.container" $ | nindent 10 }}
             - {name: ZONE, value: ""}
             {{- range $variable := deepCopy $.Values.extraEnv }}
             {{- range pick ($variable.valueFrom | default dict) "secretKeyRef" "configMapKeyRef" }}{{ $_ := set . "optional" true }}{{ end }}

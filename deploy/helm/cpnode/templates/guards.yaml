@@ -34,28 +34,3 @@
 {{- end }}
 {{- end }}
 {{- end }}
-
-{{- /* Helm deletes what leaves the manifest. What the chart of 0.4.0 rendered stays for one more release, and is then kept. */}}
-{{- $legacy := list (lookup "v1" "ConfigMap" $namespace $name) }}
-{{- range include "cpnode.certificates" . | fromJsonArray }}
-{{- $secret := lookup "v1" "Secret" $namespace (print $name "-" .secret) }}
-{{- /* With other names the hook issues a certificate, which this must not overwrite. */}}
-{{- if eq (toJson .names | sha256sum) (dig "metadata" "annotations" "checksum/names" "" $secret) }}
-{{- $legacy = append $legacy $secret }}
-{{- end }}
-{{- end }}
-{{- range compact $legacy }}
-{{- $annotations := .metadata.annotations | default dict }}
-{{- if and (eq (get $annotations "meta.helm.sh/release-name") $name) (not (hasKey $annotations "helm.sh/resource-policy")) }}
-{{- if eq (len ($.Values.tls.authorities | default (list "ca"))) 1 | or (eq .kind "ConfigMap") }}
----
-apiVersion: v1
-kind: {{ .kind }}
-metadata:
-  name: {{ .metadata.name }}
-  namespace: {{ include "cpnode.namespace" $ | quote }}
-  annotations: {{ set (pick $annotations "checksum/names") "helm.sh/resource-policy" "keep" | toJson }}
-data: {{ toJson .data }}
-{{- end }}
-{{- end }}
-{{- end }}

@@ -66,7 +66,7 @@ spec:
             - kubernetes
             - operate
             {{- include "cpnode.releaseFlags" . | nindent 12 }}
-          {{- include "cpnode.toolContainer" . | nindent 10 }}
+          {{- include "cpnode.container" . | nindent 10 }}
           {{- include "cpnode.toolResources" . | nindent 10 }}
           volumeMounts:
             - {name: login, mountPath: /etc/cpnode, readOnly: true}

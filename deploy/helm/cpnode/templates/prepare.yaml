@@ -41,7 +41,6 @@ rules:
   - {apiGroups: [""], resources: [secrets], verbs: [create]}
   - {apiGroups: [""], resources: [secrets], resourceNames: {{ toJson $secrets }}, verbs: [get, patch]}
   {{- end }}
-  - {apiGroups: [""], resources: [configmaps], resourceNames: [{{ $name }}], verbs: [get, patch]}
   - {apiGroups: [""], resources: [persistentvolumeclaims], verbs: [list]}
   - {apiGroups: [""], resources: [persistentvolumeclaims], resourceNames: {{ toJson $claims }}, verbs: [get, patch]}
   - {apiGroups: [apps], resources: [statefulsets], resourceNames: [{{ $name }}], verbs: [get, delete]}
@@ -86,7 +85,7 @@ spec:
             - prepare
             {{- include "cpnode.releaseFlags" . | nindent 12 }}
             - {{ toJson $plan | quote }}
-          {{- include "cpnode.toolContainer" . | nindent 10 }}
+          {{- include "cpnode.container" . | nindent 10 }}
           {{- include "cpnode.toolResources" . | nindent 10 }}
           volumeMounts:
             - {name: login, mountPath: /etc/cpnode, readOnly: true}

@@ -29,7 +29,7 @@ spec:
             {{- range include "cpnode.pools" . | splitList " " }}
             - {{ . }}
             {{- end }}
-          {{- include "cpnode.toolContainer" . | nindent 10 }}
+          {{- include "cpnode.container" . | nindent 10 }}
           {{- include "cpnode.toolResources" . | nindent 10 }}
           volumeMounts:
             - {name: login, mountPath: /etc/cpnode, readOnly: true}

@@ -32,7 +32,7 @@ spec:
         {{- with $test.copyConfig }}
         - {{ print "--copy-config=" . | quote }}
         {{- end }}
-      {{- include "cpnode.toolContainer" . | nindent 6 }}
+      {{- include "cpnode.container" . | nindent 6 }}
         - {name: ZONE, value: ""}
         - {name: TMPDIR, value: /var/lib/cpnode}
         {{- /* The test and its three nodes each inherit this limit. */}}

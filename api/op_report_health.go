@@ -98,9 +98,6 @@ const (
 	CauseTableStore = "table_store"
 )
 
-// AddressCure is the remedy for CauseAddress.
-const AddressCure = problem.AddressRemedy
-
 // BrokerProblem is what a node or a broker has reported about itself.
 type BrokerProblem struct {
 	Name      string `json:"name" doc:"ID of the node, or the name of a stateless broker."`

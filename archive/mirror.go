@@ -25,11 +25,9 @@ type MirrorConfig struct {
 	TargetLocation string
 	// SourceTables is the store of the cluster's table.store.url, or nil.
 	SourceTables objectstore.Store
-	// TableFiles is tables.EachFile, which this package does not link.
-	TableFiles func(_ context.Context, _ objectstore.Store, _ *store.Table, after int64, visit func(key string) bool) (bool, error)
-	// SizedTableFiles is tables.EachSizedFile, and CheckTableFile is tables.CheckFile. Without these functions, the mirror cannot
-	// detect truncated or corrupt table files.
-	SizedTableFiles func(
+	// TableFiles is tables.EachSizedFile, and CheckTableFile is tables.CheckFile, which this package does not link. Without
+	// CheckTableFile, the mirror cannot detect corrupt table files.
+	TableFiles func(
 		_ context.Context, _ objectstore.Store, _ *store.Table, after int64, visit func(key string, size int64) bool,
 	) (bool, error)
 	CheckTableFile func(key string, content []byte) error

@@ -50,7 +50,7 @@ func (m *mirrored) config() archive.MirrorConfig {
 		return do()
 	})
 	return archive.MirrorConfig{
-		Source: readOnly, Target: m.target, TableFiles: tables.EachFile, Window: 24 * time.Hour, Interval: time.Millisecond,
+		Source: readOnly, Target: m.target, TableFiles: tables.EachSizedFile, Window: 24 * time.Hour, Interval: time.Millisecond,
 		ScratchDir: m.TempDir(),
 	}
 }
@@ -278,10 +278,10 @@ func (m *mirrored) commitTable(version int64) (metadata, data string) {
 	return metadata, prefix + data
 }
 
-// eachTableFile is tables.EachFile for the format of commitTable.
-func eachTableFile(ctx context.Context, objects objectstore.Store, t *store.Table, _ int64, visit func(string) bool) (bool, error) {
+// eachTableFile is tables.EachSizedFile for the format of commitTable.
+func eachTableFile(ctx context.Context, objects objectstore.Store, t *store.Table, _ int64, visit func(string, int64) bool) (bool, error) {
 	key := t.Folder + "/" + t.Metadata
-	if !visit(key) {
+	if !visit(key, 0) {
 		return true, nil
 	}
 	body, err := objects.Get(ctx, key)
@@ -293,7 +293,7 @@ func eachTableFile(ctx context.Context, objects objectstore.Store, t *store.Tabl
 	}
 	defer body.Close()
 	data, err := io.ReadAll(body)
-	visit(string(data))
+	visit(string(data), 0)
 	return true, err
 }
 

@@ -67,7 +67,7 @@ func startMirroredNode(t *testbed.Bed) *mirroredNode {
 	require.NoError(t, err)
 	_, err = archive.Mirror(t.Context(), archive.MirrorConfig{
 		Source: n.cluster.Place.Objects, Target: n.copied, Once: true, ScratchDir: t.TempDir(),
-		Window: time.Hour, Interval: time.Second, TableFiles: tables.EachFile,
+		Window: time.Hour, Interval: time.Second, TableFiles: tables.EachSizedFile,
 	})
 	require.NoError(t, err)
 	n.access = newReadOnlyCopy(t, n.copied)

@@ -12,15 +12,10 @@ import (
 	"github.com/cpnode/cpnode/tables/internal/iceberg"
 )
 
-// EachFile calls visit with the object key of each file that is reachable from a table's current metadata. objects is the store that holds
-// the tables. EachFile skips the files that were written for versions up to after, and does not descend into a file for which visit returns
-// false. The result is false if a metadata file, manifest list or manifest is missing or corrupt.
-func EachFile(ctx context.Context, objects objectstore.Store, t *store.Table, after int64, visit func(key string) bool) (bool, error) {
-	return EachSizedFile(ctx, objects, t, after, func(key string, _ int64) bool { return visit(key) })
-}
-
-// EachSizedFile is like EachFile, but also passes the size of each file. The size is 0 for a metadata file or a manifest list, because
-// their sizes are not recorded.
+// EachSizedFile calls visit with the object key and the size of each file that is reachable from a table's current metadata. The size is 0
+// for a metadata file or a manifest list, because their sizes are not recorded. objects is the store that holds the tables. EachSizedFile
+// skips the files that were written for versions up to after, and does not descend into a file for which visit returns false. The result
+// is false if a metadata file, manifest list or manifest is missing or corrupt.
 func EachSizedFile(
 	ctx context.Context, objects objectstore.Store, t *store.Table, after int64, visit func(key string, size int64) bool,
 ) (bool, error) {

@@ -112,7 +112,7 @@ func (m *mirror) scratchDir() string { return filepath.Join(m.dir, "mirror") }
 func (m *mirror) config(ctx context.Context) archive.MirrorConfig {
 	return archive.MirrorConfig{
 		Source: m.from.NewClient(ctx.Done()), Target: m.to.NewClient(ctx.Done()), SourceLocation: m.bucket.Name(),
-		TableFiles: tables.EachFile, SizedTableFiles: tables.EachSizedFile, CheckTableFile: tables.CheckFile,
+		TableFiles: tables.EachSizedFile, CheckTableFile: tables.CheckFile,
 		Window: mirrorWindow, Interval: quickly, ScratchDir: m.scratchDir(), Logger: m.logger("mirror"), Rebuild: m.rebuilds,
 	}
 }

@@ -58,7 +58,7 @@ func startCluster(t *testbed.Bed) *cluster {
 	c.ctx = ctx
 	mirror := archive.MirrorConfig{
 		Source: c.bucket, Target: c.copy, SourceLocation: c.bucket.name, Window: gracePeriod, Interval: 2 * time.Minute,
-		TableFiles: tables.EachFile, SizedTableFiles: tables.EachSizedFile, CheckTableFile: tables.CheckFile,
+		TableFiles: tables.EachSizedFile, CheckTableFile: tables.CheckFile,
 		ScratchDir: t.TempDir(), Logger: slog.New(slog.DiscardHandler),
 	}
 	t.Cleanup(func() {

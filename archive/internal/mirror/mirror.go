@@ -40,12 +40,11 @@ import (
 
 // Config is archive.MirrorConfig, which describes the fields.
 type Config struct {
-	Source, Target  objectstore.Store
-	SourceLocation  string
-	TargetLocation  string
-	SourceTables    objectstore.Store
-	TableFiles      func(_ context.Context, _ objectstore.Store, _ *store.Table, after int64, visit func(key string) bool) (bool, error)
-	SizedTableFiles func(
+	Source, Target objectstore.Store
+	SourceLocation string
+	TargetLocation string
+	SourceTables   objectstore.Store
+	TableFiles     func(
 		_ context.Context, _ objectstore.Store, _ *store.Table, after int64, visit func(key string, size int64) bool,
 	) (bool, error)
 	CheckTableFile func(key string, content []byte) error
@@ -129,20 +128,6 @@ type mirror struct {
 	sweeps     sweeps
 }
 
-// tablesOf returns the configured functions that enumerate and verify the files of an Iceberg table. Without SizedTableFiles, tablesOf
-// falls back to TableFiles, which reports no sizes, because programs written for release 0.6.0 set only TableFiles.
-func tablesOf(c *Config) walk.Tables {
-	tables := walk.Tables{EachFile: c.SizedTableFiles, CheckFile: c.CheckTableFile}
-	if tables.EachFile == nil {
-		tables.EachFile = func(
-			ctx context.Context, objects objectstore.Store, t *store.Table, after int64, visit func(string, int64) bool,
-		) (bool, error) {
-			return c.TableFiles(ctx, objects, t, after, func(key string) bool { return visit(key, 0) })
-		}
-	}
-	return tables
-}
-
 // Run mirrors until ctx ends, or with Config.Once until the copy has caught up.
 func Run(ctx context.Context, c Config) (Report, error) {
 	dir, err := newScratchDir(c.ScratchDir)
@@ -155,7 +140,8 @@ func Run(ctx context.Context, c Config) (Report, error) {
 		c.SourceTables = named(c.SourceTables, "table.store.url")
 	}
 	m := &mirror{spareGets: spareGets, sides: sides{
-		Config: c, source: layout.Bucket{Objects: c.Source}, target: layout.Bucket{Objects: c.Target}, tables: tablesOf(&c), dir: dir,
+		Config: c, source: layout.Bucket{Objects: c.Source}, target: layout.Bucket{Objects: c.Target}, dir: dir,
+		tables:  walk.Tables{EachFile: c.TableFiles, CheckFile: c.CheckTableFile},
 		metrics: newMetrics(c.Registerer), checksums: newChecksums(), mirrored: map[layout.Owner]bool{},
 	}}
 	defer func() { m.dir.remove() }()

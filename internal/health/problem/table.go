@@ -97,7 +97,7 @@ var (
 		"Check the log of that process. This program does not know the problem, so a later release may suggest a remedy.")
 )
 
-// AddressRemedy is the remedy for Address. The text cannot change, because it is the value of the released constant api.AddressCure.
+// AddressRemedy is the remedy for Address.
 const AddressRemedy = "Correct `kafka.advertised.addr`, `kafka.tls.advertised.addr` or `advertised.listeners` and restart it, " +
 	"or open the path to that address. Clients of its partitions wait until then, or until it is stopped."
 

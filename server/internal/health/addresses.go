@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/api"
+	problems "github.com/cpnode/cpnode/internal/health/problem"
 )
 
 // redialAfter is the time between attempts to dial an advertised address, while the leader requests a check or a problem persists.
@@ -68,7 +69,7 @@ func (w *Watcher) checkAddresses(ctx context.Context, response *api.ReportHealth
 		if dial := c.recentDial(); c.problem == "" && dial != nil && dial.err != nil && slices.Contains(response.Missed, c.Listener) {
 			c.problem = fmt.Sprintf("clients are sent to its advertised address %s (listener %s), but none has arrived, "+
 				"and it cannot reach itself there: %v", c.Advertised, c.Listener, dial.err)
-			w.Logger.Error("this broker is not reached at its advertised address", "reason", c.problem, "remedy", api.AddressCure)
+			w.Logger.Error("this broker is not reached at its advertised address", "reason", c.problem, "remedy", problems.AddressRemedy)
 		}
 		if (c.problem != "" || slices.Contains(response.Dial, c.Listener)) && time.Since(c.dialedAt) >= redialAfter {
 			c.dialedAt = time.Now()

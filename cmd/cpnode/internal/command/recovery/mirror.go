@@ -75,7 +75,7 @@ With --metrics-addr the process then keeps running, so that its alert fires.`,
 
 func (f *mirrorFlags) parse() (c archive.MirrorConfig, err error) {
 	c = archive.MirrorConfig{
-		TableFiles: tables.EachFile, SizedTableFiles: tables.EachSizedFile, CheckTableFile: tables.CheckFile,
+		TableFiles: tables.EachSizedFile, CheckTableFile: tables.CheckFile,
 		Once: f.once, ReadData: f.readData, Rebuild: f.rebuild, ScratchDir: f.scratchDir,
 	}
 	if f.target == "" && f.targetFile == "" {

@@ -170,7 +170,7 @@ func (o Operations) AddToTransaction(ctx context.Context, r *ops.AddToTransactio
 }
 
 // AdvanceCrossTierLogStart reports the lowest offset in tiered storage, and returns the stored value, which only
-// increases. From feature level 3, an offset above the high watermark returns `OFFSET_OUT_OF_RANGE`, and the first stored
+// increases. An offset above the high watermark returns `OFFSET_OUT_OF_RANGE`, and the first stored
 // value is at least the log start offset.
 func (o Operations) AdvanceCrossTierLogStart(ctx context.Context, r *ops.AdvanceCrossTierLogStartRequest, opts ...Option) (*ops.AdvanceCrossTierLogStartResponse, error) {
 	return do[ops.AdvanceCrossTierLogStartResponse](ctx, o.by, "advance-cross-tier-log-start", r, opts)
@@ -228,8 +228,8 @@ func (o Operations) BrokerHeartbeat(ctx context.Context, r *ops.BrokerHeartbeatR
 // ClaimGroups finds or assigns the coordinator of consumer groups. The current coordinator is kept while its broker is
 // live, regardless of the caller. Otherwise the specified broker becomes coordinator with a higher `group_epoch`. That broker
 // must be live (`BROKER_NOT_AVAILABLE`) and send its current epoch. Every coordinator write carries the group epoch, and fails
-// with `NOT_COORDINATOR` once another broker has claimed the group. A claim creates the group, unless it has `if_exists`
-// (feature level 8): it then returns `GROUP_ID_NOT_FOUND`. With `replaces` (feature level 8) equal to the group's epoch, a live
+// with `NOT_COORDINATOR` once another broker has claimed the group. A claim creates the group, unless it has `if_exists`:
+// it then returns `GROUP_ID_NOT_FOUND`. With `replaces` equal to the group's epoch, a live
 // coordinator is replaced too. Only that coordinator should send `replaces`, after it has stopped serving the group.
 func (o Operations) ClaimGroups(ctx context.Context, r *ops.ClaimGroupsRequest, opts ...Option) (*ops.ClaimGroupsResponse, error) {
 	return do[ops.ClaimGroupsResponse](ctx, o.by, "claim-groups", r, opts)
@@ -259,8 +259,8 @@ func (o Operations) CommitFile(ctx context.Context, r *ops.CommitFileRequest, op
 
 // CommitOffsets stores committed offsets. One log entry can hold many groups, and a request with many offsets is
 // split into several entries. The latest commit wins, even if its offset is lower. `sequence` increases with each commit in
-// a group epoch, so a delayed commit never overwrites a later one. `errors` has one entry per partition. Negative offsets
-// require feature level 7.
+// a group epoch, so a delayed commit never overwrites a later one. `errors` has one entry per partition. An offset may be
+// negative.
 // See [ops.CommitOffsetsRequest].
 func (o Operations) CommitOffsets(ctx context.Context, r *ops.CommitOffsetsRequest, opts ...Option) (*ops.CommitOffsetsResponse, error) {
 	return do[ops.CommitOffsetsResponse](ctx, o.by, "commit-offsets", r, opts)
@@ -318,8 +318,8 @@ func (o Operations) CreateToken(ctx context.Context, r *ops.CreateTokenRequest, 
 
 // CreateTopics creates the missing partitions in `first_partition, num_partitions)`. Use it to create topics, add
 // partitions, or complete an interrupted creation. Each topic is created atomically. `config` is merged into the existing
-// configuration. The keys in `unset` (feature level 7) are reset to their [defaults. `compact: true` marks an older topic
-// for compaction. `replication_factor` (feature level 8) counts only for a new topic. `replicas` (feature level 10)
+// configuration. The keys in `unset` are reset to their [defaults. `compact: true` marks an older topic
+// for compaction. `replication_factor` counts only for a new topic. `replicas`
 // replaces the replicas that Kafka's clients are shown for some partitions, in ascending order; a list without brokers is removed.
 // See [ops.CreateTopicsRequest].
 func (o Operations) CreateTopics(ctx context.Context, r *ops.CreateTopicsRequest, opts ...Option) (*ops.CreateTopicsResponse, error) {
@@ -352,8 +352,8 @@ func (o Operations) DeleteOffsets(ctx context.Context, r *ops.DeleteOffsetsReque
 }
 
 // DeleteRecords advances the log start offset to `offset` (-1 means the high watermark) and removes the batches
-// below it. A batch that spans the offset is kept in full. An offset at or below the log start offset changes nothing. From
-// feature level 3, a lower remote log start offset is advanced too.
+// below it. A batch that spans the offset is kept in full. An offset at or below the log start offset changes nothing. A
+// lower remote log start offset is advanced too.
 func (o Operations) DeleteRecords(ctx context.Context, r *ops.DeleteRecordsRequest, opts ...Option) (*ops.DeleteRecordsResponse, error) {
 	return do[ops.DeleteRecordsResponse](ctx, o.by, "delete-records", r, opts)
 }
@@ -388,8 +388,7 @@ func (o Operations) DescribeGroups(ctx context.Context, r *ops.DescribeGroupsReq
 }
 
 // DescribePartitions returns each partition's registration, state and advertised replicas. `blocked: true` means
-// that the log is not pruned until an operator confirms `remote_cleaned`. It is also reported for unregistered partitions
-// (feature level 3).
+// that the log is not pruned until an operator confirms `remote_cleaned`. It is also reported for unregistered partitions.
 // See [ops.DescribePartitionsRequest].
 func (o Operations) DescribePartitions(ctx context.Context, r *ops.DescribePartitionsRequest, opts ...Option) (*ops.DescribePartitionsResponse, error) {
 	return do[ops.DescribePartitionsResponse](ctx, o.by, "describe-partitions", r, opts)
@@ -410,7 +409,7 @@ func (o Operations) DescribeTopic(ctx context.Context, r *ops.DescribeTopicReque
 
 // DescribeTransactions describes transactional ids, with the partitions of their open transactions. An unknown id
 // returns `TRANSACTIONAL_ID_NOT_FOUND`. With `brief`, only the entries of `partitions` that are in the open transaction are
-// listed (feature level 8).
+// listed.
 func (o Operations) DescribeTransactions(ctx context.Context, r *ops.DescribeTransactionsRequest, opts ...Option) (*ops.DescribeTransactionsResponse, error) {
 	return do[ops.DescribeTransactionsResponse](ctx, o.by, "describe-transactions", r, opts)
 }
@@ -586,7 +585,7 @@ func (o Operations) GetTableErasures(ctx context.Context, r *ops.GetTableErasure
 	return do[ops.GetTableErasuresResponse](ctx, o.by, "get-table-erasures", r, opts)
 }
 
-// IndexFiles takes one bounded step in counting the live bytes of files from before feature level 8. Repeat it until
+// IndexFiles takes one bounded step in counting the live bytes of files that an early release committed. Repeat it until
 // `unindexed_files` is 0. Brokers do so after the upgrade.
 func (o Operations) IndexFiles(ctx context.Context, r *ops.IndexFilesRequest, opts ...Option) (*ops.IndexFilesResponse, error) {
 	return do[ops.IndexFilesResponse](ctx, o.by, "index-files", r, opts)
@@ -767,7 +766,7 @@ func (o Operations) RegisterBroker(ctx context.Context, r *ops.RegisterBrokerReq
 
 // RegisterNodeBroker registers a control plane node as a broker without replicas. The broker is fenced until its
 // first heartbeat. The node is assigned a permanent `broker_id`, higher than 1,000,000 and than every registered id. A new
-// `incarnation_id` ends the previous session immediately. `tls_endpoint` (feature level 5) is the broker's TLS address. A
+// `incarnation_id` ends the previous session immediately. `tls_endpoint` is the broker's TLS address. A
 // registered incarnation can add it without changing its epoch. In `endpoints`, other listeners follow the plaintext
 // address as `NAME:PROTOCOL://host:port`.
 // See [ops.RegisterNodeBrokerRequest].

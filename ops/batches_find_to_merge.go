@@ -49,7 +49,7 @@ type FindBatchesToMergeResponse struct {
 	NodeIDs    []string           `json:"node_ids" doc:"The nodes whose brokers are unfenced, and the names of transient brokers, by broker id or, with ranges, in the order of their ranges. These brokers share the merging."`
 	MaxItems   int64              `json:"max_items" doc:"A number of items that both merge-batches and list-files accept."`
 
-	Ranges int32 `json:"ranges,omitzero" doc:"From feature level 8: into how many ranges the brokers divide the first merge. Only without shards."`
+	Ranges int32 `json:"ranges,omitzero" doc:"Into how many ranges the brokers divide the first merge. Only without shards."`
 }
 
 // PartitionToMerge is a partition with at least one listed batch.
@@ -61,7 +61,7 @@ type PartitionToMerge struct {
 	LogBytes   int64          `json:"log_bytes" doc:"The size of these batches."`
 	Batches    []BatchToMerge `json:"batches" doc:"Consecutive, oldest first."`
 
-	TopicPartitions int64 `json:"topic_partitions,omitzero" doc:"From feature level 8, like the following fields: the topic's partition count."`
+	TopicPartitions int64 `json:"topic_partitions,omitzero" doc:"The topic's partition count."`
 	LifetimeMs      int64 `json:"lifetime_ms,omitzero" doc:"How long retention is expected to keep a batch; absent = forever."`
 	Compacted       bool  `json:"compacted,omitzero"`
 }

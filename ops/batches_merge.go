@@ -20,7 +20,7 @@ import (
 //     timestamp and the checksum.
 //   - `byte_offset` -1 leaves one batch in its original object, so that later batches can be merged. An inline batch has no
 //     such object.
-//   - With `gathers: true` (feature level 6), batches of a partition that are contiguous in the object become one batch,
+//   - With `gathers: true`, batches of a partition that are contiguous in the object become one batch,
 //     and deleted topics are included.
 //   - Each batch is merged atomically; a large request is split into several log entries. An identical retry returns the
 //     original response with `replayed: true`, and resumes an interrupted merge. A different request with the same key
@@ -33,7 +33,7 @@ type MergeBatchesRequest struct {
 	UploaderBrokerID int32        `json:"uploader_broker_id" doc:"Broker that wrote the object."`
 	FileSize         int64        `json:"file_size" doc:"Size of the object in bytes."`
 	Batches          []MergeBatch `json:"batches" doc:"The batches of the object, in offset order within each partition."`
-	Gathers          bool         `json:"gathers,omitzero" default:"false" doc:"Coalesce a partition's batches that are adjacent in the object, and accept deleted topics too. Requires feature level 6."`
+	Gathers          bool         `json:"gathers,omitzero" default:"false" doc:"Coalesce a partition's batches that are adjacent in the object, and accept deleted topics too."`
 }
 
 // MergeBatch describes one new batch, which replaces Replaced consecutive ones. Those must be the oldest batches of the partition

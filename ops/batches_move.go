@@ -13,7 +13,7 @@ import (
 //
 //   - A copy may omit the records below `erased_below`, but must cover the same offsets. A running compaction pass over the
 //     partition then gets a new number.
-//   - With `lost` (feature level 11), a copy may omit any records, because they are lost. Such a copy must also cover the same
+//   - With `lost`, a copy may omit any records, because they are lost. Such a copy must also cover the same
 //     offsets.
 //   - With `unmerged`, a batch that was never merged is first promoted one merge level in place, along with the batches before
 //     it. At most 256 batches are promoted for one item, and none after an inline batch.

@@ -13,7 +13,7 @@ type BrokerHeartbeatRequest struct {
 	HeldBack string `json:"held_back,omitzero" default:"" maxlen:"65536" doc:"A JSON array, as held_back of cluster-status: the producers that this broker sends through the log. Nodes running 0.2.0 or older reject this field."`
 	Usage    string `json:"usage,omitzero" default:"" maxlen:"8192" doc:"A JSON object for the web UI: this broker's traffic and its requests to the object store. Nodes running 0.2.0 or older reject this field."`
 
-	InlineDemand int64 `json:"inline_demand,omitzero" default:"0" min:"0" doc:"Bytes per second that this broker requests from inline.budget.bytes. Nodes below feature level 8 may reject this field."`
+	InlineDemand int64 `json:"inline_demand,omitzero" default:"0" min:"0" doc:"Bytes per second that this broker requests from inline.budget.bytes."`
 }
 
 // BrokerHeartbeatResponse tells the broker whether it may serve clients. SessionMs is -1 after an error.

@@ -8,11 +8,11 @@ import (
 
 // RegisterNodeBrokerRequest registers a control plane node as a broker without replicas. The broker is fenced until its
 // first heartbeat. The node is assigned a permanent `broker_id`, higher than 1,000,000 and than every registered id. A new
-// `incarnation_id` ends the previous session immediately. `tls_endpoint` (feature level 5) is the broker's TLS address. A
+// `incarnation_id` ends the previous session immediately. `tls_endpoint` is the broker's TLS address. A
 // registered incarnation can add it without changing its epoch. In `endpoints`, other listeners follow the plaintext
 // address as `NAME:PROTOCOL://host:port`.
 //
-// With `transient` (feature level 7) the broker is not a node, and `node_id` is its name. Each incarnation gets a new
+// With `transient` the broker is not a node, and `node_id` is its name. Each incarnation gets a new
 // `broker_id` above 2,000,000 and is unfenced immediately. Fencing removes the registration. Brokers with the same name
 // coexist; only `restarted` replaces a broker that also has the same addresses.
 type RegisterNodeBrokerRequest struct {
@@ -20,8 +20,8 @@ type RegisterNodeBrokerRequest struct {
 	IncarnationID string   `json:"incarnation_id" maxlen:"256" doc:"Generated each time the broker starts; not empty."`
 	Rack          string   `json:"rack" default:"" maxlen:"256"`
 	Endpoints     []string `json:"endpoints" maxlen:"1024" doc:"Advertised addresses: host:port of the listener PLAINTEXT, if any, then NAME:PROTOCOL://host:port of each named listener."`
-	TLSEndpoint   string   `json:"tls_endpoint,omitzero" default:"" maxlen:"1024" doc:"Advertised TLS address; requires feature level 5. A registered incarnation may add it and keeps its epoch."`
-	Transient     bool     `json:"transient,omitzero" default:"false" doc:"The broker is stateless, node_id is its name, and it is unfenced immediately. Requires feature level 7."`
+	TLSEndpoint   string   `json:"tls_endpoint,omitzero" default:"" maxlen:"1024" doc:"Advertised TLS address. A registered incarnation may add it and keeps its epoch."`
+	Transient     bool     `json:"transient,omitzero" default:"false" doc:"The broker is stateless, node_id is its name, and it is unfenced immediately."`
 	Restarted     bool     `json:"restarted,omitzero" default:"false" doc:"With transient: this is the first registration of a process, which replaces a transient broker of the same name and addresses."`
 }
 

@@ -26,9 +26,9 @@ import (
 //     `OUT_OF_ORDER_SEQUENCE_NUMBER`, and a lower epoch `INVALID_PRODUCER_EPOCH`. A producer without state, or with a
 //     higher epoch, must start at sequence 0.
 //   - A duplicate's `log_append_time` is the `batch_max_timestamp` of the original. If that was -1 with `timestamp_type` 1,
-//     it is the original's append time (feature level 7).
-//   - `begins_producer: true` lets a producer without state start at any sequence, for example after its state expired
-//     (feature level 4). Send it only when no earlier batch can still arrive, because that batch would be rejected
+//     it is the original's append time.
+//   - `begins_producer: true` lets a producer without state start at any sequence, for example after its state expired.
+//     Send it only when no earlier batch can still arrive, because that batch would be rejected
 //     permanently. After a restore, it also lets a producer skip its lost batches, once in each partition.
 //   - An identical request for the same key returns the original response with `replayed: true`, for one day
 //     (`commit.replay.retention.ms`) or until its file is removed. After delete-files, the key is fenced for ten minutes
@@ -36,13 +36,12 @@ import (
 //     Any other request for that key returns `OBJECT_KEY_CONFLICT`. A fenced key returns `OBJECT_KEY_FENCED`.
 //   - A rejected batch is not appended, and a retry gets the same error. An object with no accepted batch is marked for deletion
 //     immediately. A request with empty `batches` records nothing.
-//   - A commit with `bytes` has no object: its records are inline (feature level 6). find-batches returns such batches only
+//   - A commit with `bytes` has no object: its records are inline. find-batches returns such batches only
 //     with `inline: true`.
 //   - A batch with a `transactional_id` joins the open transaction. Its partition must have been added
 //     (`INVALID_TXN_STATE`), unless it has `adds_partition`. Id, epoch and partition are checked before the sequence.
 //   - With `checks_number`, the result is `INVALID_TXN_STATE` unless the transactional id is at `transaction_number`. For
-//     transaction version 1, read the number when the request arrives, so that a delayed batch cannot join the next transaction
-//     (feature level 8).
+//     transaction version 1, read the number when the request arrives, so that a delayed batch cannot join the next transaction.
 //   - A batch for the [feed of offsets](consumer-offsets-topic.md) returns `INVALID_REQUEST`, unless `uploader_broker_id` is the
 //     leader's -2.
 type CommitFileRequest struct {
@@ -51,8 +50,8 @@ type CommitFileRequest struct {
 	UploaderBrokerID int32         `json:"uploader_broker_id" doc:"Broker that wrote the object."`
 	FileSize         int64         `json:"file_size" doc:"Size of the object in bytes."`
 	Batches          []CommitBatch `json:"batches" doc:"Record batches, in the order in which offsets are assigned."`
-	Bytes            Bytes         `json:"bytes,omitzero" default:"" doc:"Inline content, instead of an object: held in the state until it is flushed to object storage. Requires feature level 6."`
-	Compression      string        `json:"compression,omitzero" default:"" doc:"zstd if bytes is compressed; file_size, at most 16 MiB, and the batches then describe the content before compression. Requires feature level 8."`
+	Bytes            Bytes         `json:"bytes,omitzero" default:"" doc:"Inline content, instead of an object: held in the state until it is flushed to object storage."`
+	Compression      string        `json:"compression,omitzero" default:"" doc:"zstd if bytes is compressed; file_size, at most 16 MiB, and the batches then describe the content before compression."`
 }
 
 // CommitBatch describes one record batch in an object. Create it with PlainBatch. BaseOffset and LastOffset are the values that
@@ -72,9 +71,9 @@ type CommitBatch struct {
 	BaseSequence      int32         `json:"base_sequence" default:"-1"`
 	LastSequence      int32         `json:"last_sequence" default:"-1"`
 	BeginsProducer    bool          `json:"begins_producer,omitzero" default:"false" doc:"For a producer unknown to the partition: start its history here, at any base_sequence. After a restore it also lets a known producer skip the batches that were lost, once."`
-	TransactionalID   string        `json:"transactional_id,omitzero" default:"" maxlen:"1024" doc:"The batch is part of this id's transaction. Requires feature level 7."`
+	TransactionalID   string        `json:"transactional_id,omitzero" default:"" maxlen:"1024" doc:"The batch is part of this id's transaction."`
 	AddsPartition     bool          `json:"adds_partition,omitzero" default:"false" doc:"Transaction version 2: the batch adds its partition to the transaction, and opens one if none is open."`
-	ChecksNumber      bool          `json:"checks_number,omitzero" default:"false" doc:"The batch joins only the transaction of transaction_number. Requires feature level 8."`
+	ChecksNumber      bool          `json:"checks_number,omitzero" default:"false" doc:"The batch joins only the transaction of transaction_number."`
 	TransactionNumber int64         `json:"transaction_number,omitzero" default:"0" min:"0" doc:"The number of the transaction that was open when the batch reached the broker."`
 }
 

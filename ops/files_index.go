@@ -2,7 +2,7 @@ package ops
 
 import "github.com/cpnode/cpnode/store"
 
-// IndexFilesRequest takes one bounded step in counting the live bytes of files from before feature level 8. Repeat it until
+// IndexFilesRequest takes one bounded step in counting the live bytes of files that an early release committed. Repeat it until
 // `unindexed_files` is 0. Brokers do so after the upgrade.
 type IndexFilesRequest struct {
 	MaxRows int64 `json:"max_rows" default:"2000" min:"0" doc:"The approximate number of rows that the step reads: 1 to 10,000."`

@@ -7,8 +7,8 @@ import (
 // ClaimGroupsRequest finds or assigns the coordinator of consumer groups. The current coordinator is kept while its broker is
 // live, regardless of the caller. Otherwise the specified broker becomes coordinator with a higher `group_epoch`. That broker
 // must be live (`BROKER_NOT_AVAILABLE`) and send its current epoch. Every coordinator write carries the group epoch, and fails
-// with `NOT_COORDINATOR` once another broker has claimed the group. A claim creates the group, unless it has `if_exists`
-// (feature level 8): it then returns `GROUP_ID_NOT_FOUND`. With `replaces` (feature level 8) equal to the group's epoch, a live
+// with `NOT_COORDINATOR` once another broker has claimed the group. A claim creates the group, unless it has `if_exists`:
+// it then returns `GROUP_ID_NOT_FOUND`. With `replaces` equal to the group's epoch, a live
 // coordinator is replaced too. Only that coordinator should send `replaces`, after it has stopped serving the group.
 type ClaimGroupsRequest struct {
 	Groups []ClaimGroup `json:"groups"`
@@ -19,9 +19,9 @@ type ClaimGroup struct {
 	GroupID     string `json:"group_id" maxlen:"1024" doc:"The empty string is a valid name, as in Kafka."`
 	BrokerID    int32  `json:"broker_id" min:"0"`
 	BrokerEpoch int64  `json:"broker_epoch" doc:"Epoch of the broker's registration."`
-	IfExists    bool   `json:"if_exists,omitzero" default:"false" doc:"Do not create the group. Requires feature level 8."`
+	IfExists    bool   `json:"if_exists,omitzero" default:"false" doc:"Do not create the group."`
 
-	Replaces int64 `json:"replaces,omitzero" default:"0" min:"0" doc:"Take over at this group epoch. Requires feature level 8."`
+	Replaces int64 `json:"replaces,omitzero" default:"0" min:"0" doc:"Take over at this group epoch."`
 }
 
 // ClaimGroupsResponse has one result for each group, in request order.

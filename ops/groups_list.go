@@ -11,7 +11,7 @@ type ListGroupsRequest struct {
 	BrokerID int32  `json:"broker_id" default:"-1" doc:"Only the groups that this broker coordinates; -1 = all."`
 	Limit    int64  `json:"limit" default:"100" min:"1"`
 
-	Type string `json:"type,omitzero" default:"" doc:"Only groups of this type: consumer or share. Requires feature level 9."`
+	Type string `json:"type,omitzero" default:"" doc:"Only groups of this type: consumer or share."`
 }
 
 // ListGroupsResponse is one page of the list.

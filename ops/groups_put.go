@@ -12,10 +12,10 @@ import (
 // generation lower than the stored one in the same group epoch is stale, and returns `INVALID_REQUEST`. With 0 members, the
 // group becomes empty and its offsets start to expire.
 //
-// A group of `type` `consumer` or `share` has a row for each member, and a write changes up to 1,000 of them (feature level 7).
+// A group of `type` `consumer` or `share` has a row for each member, and a write changes up to 1,000 of them.
 // Such a write has a `sequence`, and `follows` must be the group's current sequence, or the write returns `INVALID_REQUEST`. A
-// retry changes nothing. Only an unused group becomes a share group (level 8). A share group never changes its type or has
-// offsets; such requests return `GROUP_ID_NOT_FOUND`. A group of `type` `streams` (level 11) has such rows too, and an empty
+// retry changes nothing. Only an unused group becomes a share group. A share group never changes its type or has
+// offsets; such requests return `GROUP_ID_NOT_FOUND`. A group of `type` `streams` has such rows too, and an empty
 // `state` leaves its state unchanged.
 type PutGroupRequest struct {
 	GroupID      string `json:"group_id" maxlen:"1024"`
@@ -25,9 +25,9 @@ type PutGroupRequest struct {
 	Members      int32  `json:"members" min:"0" doc:"0: the group is empty from now on, and its offsets expire."`
 	State        Bytes  `json:"state" doc:"Coordinator state, opaque to the control plane."`
 
-	Sequence     int64         `json:"sequence,omitzero" default:"0" min:"0" doc:"Identifies this write, which is applied only once. This and the following fields require feature level 7."`
+	Sequence     int64         `json:"sequence,omitzero" default:"0" min:"0" doc:"Identifies this write, which is applied only once."`
 	Follows      int64         `json:"follows,omitzero" default:"0" min:"0" doc:"The group's current sequence, which is lower than sequence. With any other value, the write is rejected."`
-	Type         string        `json:"type,omitzero" default:"" doc:"consumer, share (level 8), streams (level 11), or empty for a classic group."`
+	Type         string        `json:"type,omitzero" default:"" doc:"consumer, share, streams, or empty for a classic group."`
 	MemberStates []GroupMember `json:"member_states,omitzero" default:"[]" doc:"Members to write or remove; others are unchanged."`
 	MembersOnly  bool          `json:"members_only,omitzero" default:"false" doc:"Change only the sequence and member_states: a group changes its type in a later write."`
 }

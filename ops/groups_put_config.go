@@ -24,7 +24,7 @@ var groupConfigKeys = slices.Concat(
 // within their own bounds.
 type PutGroupConfigRequest struct {
 	GroupID string            `json:"group_id" maxlen:"1024"`
-	Config  map[string]string `json:"config" default:"{}" doc:"Keys to set; others are unchanged. share.* requires feature level 8, errors.* and streams.* 11."`
+	Config  map[string]string `json:"config" default:"{}" doc:"Keys to set; others are unchanged."`
 	Unset   []string          `json:"unset" default:"[]" doc:"Keys that return to their defaults."`
 }
 

@@ -7,8 +7,8 @@ import (
 )
 
 // DeleteRecordsRequest advances the log start offset to `offset` (-1 means the high watermark) and removes the batches
-// below it. A batch that spans the offset is kept in full. An offset at or below the log start offset changes nothing. From
-// feature level 3, a lower remote log start offset is advanced too.
+// below it. A batch that spans the offset is kept in full. An offset at or below the log start offset changes nothing. A
+// lower remote log start offset is advanced too.
 type DeleteRecordsRequest struct {
 	Requests []DeleteRecords `json:"requests"`
 }

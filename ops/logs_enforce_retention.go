@@ -10,26 +10,22 @@ import "github.com/cpnode/cpnode/store"
 // disables a policy. At most `max_batches_per_request` batches are removed per partition. A batch with a future timestamp
 // blocks time-based retention of the batches after it.
 //
-// From feature level 3:
+// These rules apply to a log with several tiers, and to the clock:
 //
 //   - A log is skipped (`NONE`) if its known remote log start offset is below its log start offset or first diskless
 //     offset. The partition leader, which sees all tiers, expires it.
+//   - A switched partition is also skipped while its log starts below the seal and no remote log start offset is known.
 //   - A known remote log start offset advances with the log start offset.
 //   - "Now" is the clock of the leader that accepts the request.
 //
-// From feature level 6, size-based retention removes a merged batch only if at least `retention_bytes` follow it.
-//
-// From feature level 7:
-//
-//   - With `keep_at_least: true`, that rule applies to every batch. This matches Kafka's `retention.bytes`, and the
-//     retention enforcer uses it.
-//   - A switched partition is also skipped while its log starts below the seal and no remote log start offset is known.
+// Size-based retention removes a merged batch only if at least `retention_bytes` follow it. With `keep_at_least: true`, that
+// rule applies to every batch. This matches Kafka's `retention.bytes`, and the retention enforcer uses it.
 //
 // A batch that the topic's Iceberg table does not have yet is kept, for up to a day.
 type EnforceRetentionRequest struct {
 	Requests             []EnforceRetention `json:"requests"`
 	MaxBatchesPerRequest int64              `json:"max_batches_per_request" min:"0" doc:"Limit per partition; 0 = no limit."`
-	KeepAtLeast          bool               `json:"keep_at_least,omitzero" default:"false" doc:"Treat retention_bytes as the minimum to retain, like Kafka's retention.bytes, rather than the maximum. Requires feature level 7."`
+	KeepAtLeast          bool               `json:"keep_at_least,omitzero" default:"false" doc:"Treat retention_bytes as the minimum to retain, like Kafka's retention.bytes, rather than the maximum."`
 }
 
 // EnforceRetention is the part of the request for one partition.

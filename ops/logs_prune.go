@@ -19,7 +19,7 @@ import "github.com/cpnode/cpnode/store"
 // remaining batch, or past the remote offset. If no remote log start offset has been reported, it is set to the old log
 // start offset, so that "earliest" does not jump.
 //
-// Pruning stops at the last stable offset. From feature level 3, a `highest_remote_offset` at or above the high watermark
+// Pruning stops at the last stable offset. A `highest_remote_offset` at or above the high watermark
 // returns `OFFSET_OUT_OF_RANGE`.
 //
 // These logs are skipped (`NONE`, nothing deleted):

@@ -13,7 +13,7 @@ import (
 // the migration, and get-offsets lowers them to the seal. A group that has members or commits in this cluster, or was sent with
 // `move`, receives only the offsets that it does not have yet.
 //
-// With `by_partition` (feature level 9), each partition moves independently: by `move`, or by a commit in this cluster. A
+// With `by_partition`, each partition moves independently: by `move`, or by a commit in this cluster. A
 // partition follows the source again if its offset changes at the source while the group has no members in this cluster, unless
 // the group has read beyond the seal. With `share`, the offsets are the start offsets of a share group, and are lowered to the
 // end of the copy.
@@ -27,7 +27,7 @@ type CopiedGroup struct {
 	Offsets []CopiedOffset `json:"offsets" default:"[]" doc:"Offsets of topics that are not being migrated are ignored."`
 	Move    bool           `json:"move" default:"false" doc:"These are the final offsets: from now on, the group commits to this cluster."`
 
-	ByPartition bool            `json:"by_partition,omitzero" default:"false" doc:"Requires feature level 9. The fields below need it."`
+	ByPartition bool            `json:"by_partition,omitzero" default:"false" doc:"Each partition moves independently. The fields below need it."`
 	TopicIDs    []store.TopicID `json:"topic_ids,omitzero" default:"[]" doc:"The topics that move; empty = all."`
 	AgeMs       int64           `json:"age_ms,omitzero" default:"0" min:"0" doc:"Time since the offsets were requested from the source. Newer commits in this cluster are kept."`
 	Share       bool            `json:"share,omitzero" default:"false" doc:"The group is a share group."`

@@ -8,8 +8,8 @@ import (
 
 // CommitOffsetsRequest stores committed offsets. One log entry can hold many groups, and a request with many offsets is
 // split into several entries. The latest commit wins, even if its offset is lower. `sequence` increases with each commit in
-// a group epoch, so a delayed commit never overwrites a later one. `errors` has one entry per partition. Negative offsets
-// require feature level 7.
+// a group epoch, so a delayed commit never overwrites a later one. `errors` has one entry per partition. An offset may be
+// negative.
 //
 // With `transactional_id`, `producer_id` and `producer_epoch`, the offsets are pending until the transaction ends. The
 // group must have been added, unless the commit has `adds_group`. A plain commit with a later `sequence` wins.
@@ -25,12 +25,12 @@ type OffsetCommit struct {
 	Sequence   int64             `json:"sequence" min:"0" doc:"Increases with each commit in a group epoch. A commit that arrives after a later one does not overwrite the partitions that the later one wrote."`
 	Offsets    []CommittedOffset `json:"offsets"`
 
-	TransactionalID string `json:"transactional_id,omitzero" default:"" maxlen:"1024" doc:"The offsets are pending until this id's transaction ends. Requires feature level 7."`
+	TransactionalID string `json:"transactional_id,omitzero" default:"" maxlen:"1024" doc:"The offsets are pending until this id's transaction ends."`
 	ProducerID      int64  `json:"producer_id,omitzero" default:"0" doc:"Only with transactional_id."`
 	ProducerEpoch   int16  `json:"producer_epoch,omitzero" default:"0" doc:"Only with transactional_id."`
 	AddsGroup       bool   `json:"adds_group,omitzero" default:"false" doc:"Transaction version 2: the group need not have been added, and a transaction is opened if none is open."`
 
-	ChecksNumber      bool  `json:"checks_number,omitzero" default:"false" doc:"The offsets join only the transaction of transaction_number. Requires feature level 8."`
+	ChecksNumber      bool  `json:"checks_number,omitzero" default:"false" doc:"The offsets join only the transaction of transaction_number."`
 	TransactionNumber int64 `json:"transaction_number,omitzero" default:"0" min:"0" doc:"The number of the transaction that was open when the offsets reached the coordinator."`
 }
 
@@ -38,7 +38,7 @@ type OffsetCommit struct {
 type CommittedOffset struct {
 	TopicID     store.TopicID `json:"topic_id"`
 	Partition   int32         `json:"partition" min:"0"`
-	Offset      int64         `json:"offset" doc:"Offset of the next record to consume. From feature level 7 it may be negative, as in Kafka."`
+	Offset      int64         `json:"offset" doc:"Offset of the next record to consume. It may be negative, as in Kafka."`
 	LeaderEpoch int32         `json:"leader_epoch" default:"-1" min:"-1"`
 	Metadata    string        `json:"metadata" default:"" maxlen:"4096"`
 }

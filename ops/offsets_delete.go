@@ -11,7 +11,7 @@ import (
 // DeleteOffsetsRequest deletes a group's committed offsets for the given partitions. Partitions without a commit are
 // ignored.
 //
-// With `committed_before` (feature level 8), it keeps later and pending commits, and keeps all offsets unless the group still
+// With `committed_before`, it keeps later and pending commits, and keeps all offsets unless the group still
 // has `generation` and `sequence`. If the request keeps any offset, it returns `INVALID_REQUEST`. The leader uses this to
 // expire the offsets of topics to which no member subscribes.
 type DeleteOffsetsRequest struct {
@@ -19,7 +19,7 @@ type DeleteOffsetsRequest struct {
 	GroupEpoch int64    `json:"group_epoch"`
 	Partitions []LogRef `json:"partitions"`
 
-	CommittedBefore int64 `json:"committed_before,omitzero" default:"0" min:"0" doc:"Unix ms: keep later commits. Needs feature level 8."`
+	CommittedBefore int64 `json:"committed_before,omitzero" default:"0" min:"0" doc:"Unix ms: keep later commits."`
 	Generation      int32 `json:"generation,omitzero" default:"0" doc:"With committed_before: the group's expected generation."`
 	Sequence        int64 `json:"sequence,omitzero" default:"0" min:"0" doc:"With committed_before: the group's expected sequence."`
 }

@@ -10,7 +10,7 @@ import (
 // and partitions of deleted topics are omitted. A result that exceeds the response limit returns status 413. `pending` also
 // lists the partitions with pending offsets.
 //
-// With `trashed` (feature level 8), `withheld` lists the topics whose offsets are omitted but not deleted: topics in
+// With `trashed`, `withheld` lists the topics whose offsets are omitted but not deleted: topics in
 // `partitions` that are in the trash, and topics in `topic_names` that are live or in the trash.
 //
 // With `migrated`, the response has `migrated` instead of offsets: which cluster the group is on for each entry of `partitions`
@@ -18,8 +18,8 @@ import (
 type GetOffsetsRequest struct {
 	Groups  []GroupPartitions `json:"groups"`
 	Pending bool              `json:"pending,omitzero" default:"false" doc:"Also list the partitions for which an open transaction holds an offset. Nodes running 0.2.0 or older reject this field."`
-	Trashed bool              `json:"trashed,omitzero" default:"false" doc:"Also return withheld. Requires feature level 8."`
-	Locate  bool              `json:"locate,omitzero" default:"false" doc:"Also return location. Requires feature level 8."`
+	Trashed bool              `json:"trashed,omitzero" default:"false" doc:"Also return withheld."`
+	Locate  bool              `json:"locate,omitzero" default:"false" doc:"Also return location."`
 
 	Migrated bool `json:"migrated,omitzero" default:"false" doc:"Return migrated instead of offsets. Nodes of 0.4.0 reject this field."`
 }

@@ -9,8 +9,7 @@ import (
 // below it are the classic prefix. See PartitionState.
 
 // DescribePartitionsRequest returns each partition's registration, state and advertised replicas. `blocked: true` means
-// that the log is not pruned until an operator confirms `remote_cleaned`. It is also reported for unregistered partitions
-// (feature level 3).
+// that the log is not pruned until an operator confirms `remote_cleaned`. It is also reported for unregistered partitions.
 //
 // The state shows where the complete classic prefix is:
 //

@@ -11,7 +11,7 @@ import (
 type GetProducerStateRequest struct {
 	Requests []LogRef `json:"requests"`
 
-	ProducerIDs []int64 `json:"producer_ids,omitzero" default:"[]" doc:"Only their entries, in this order. Requires feature level 9."`
+	ProducerIDs []int64 `json:"producer_ids,omitzero" default:"[]" doc:"Only their entries, in this order."`
 }
 
 // GetProducerStateResponse has one result for each partition, in request order.

@@ -27,7 +27,7 @@ type AlterQuotaRequest struct {
 	ProducerByteRate int64       `json:"producer_byte_rate" default:"0" min:"-1" doc:"Bytes per second; 0 leaves the limit unchanged, -1 removes it."`
 	ConsumerByteRate int64       `json:"consumer_byte_rate" default:"0" min:"-1" doc:"Bytes per second; 0 leaves the limit unchanged, -1 removes it."`
 
-	ControllerMutationRate string `json:"controller_mutation_rate,omitzero" default:"" maxlen:"32" doc:"Partitions created or deleted per second, as a decimal number; -1 removes the limit. Requires feature level 12."`
+	ControllerMutationRate string `json:"controller_mutation_rate,omitzero" default:"" maxlen:"32" doc:"Partitions created or deleted per second, as a decimal number; -1 removes the limit."`
 }
 
 // AlterQuotaResponse has the error POLICY_VIOLATION if there would be too many quotas.

@@ -28,7 +28,7 @@ type ShareRun struct {
 	DeliveryCount int16 `json:"delivery_count" default:"0"`
 	Finished      bool  `json:"finished" default:"false" doc:"The records are never delivered again."`
 
-	DeadLetter int8 `json:"dead_letter,omitzero" default:"0" doc:"The records await their dead-letter records: 1 = rejected, 2 = exhausted. Requires feature level 11."`
+	DeadLetter int8 `json:"dead_letter,omitzero" default:"0" doc:"The records await their dead-letter records: 1 = rejected, 2 = exhausted."`
 }
 
 // The values of ShareRun.DeadLetter. Such records are never delivered again, but are finished only once their dead letters are stored.

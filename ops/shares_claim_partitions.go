@@ -5,7 +5,7 @@ import "github.com/cpnode/cpnode/store"
 // ClaimSharePartitionsRequest makes a broker the holder of partitions of share groups. Each claim begins a holder epoch that is
 // never used twice, and so fences the previous holder.
 //
-// With `pin` (feature level 9), no other broker can claim these partitions while the holder is in service under its epoch.
+// With `pin`, no other broker can claim these partitions while the holder is in service under its epoch.
 // Other brokers get `FENCED_STATE_EPOCH`. The holder removes the pin by claiming again without `pin`.
 type ClaimSharePartitionsRequest struct {
 	BrokerID    int32                 `json:"broker_id" min:"0"`

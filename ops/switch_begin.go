@@ -13,9 +13,9 @@ import (
 //
 //   - The topic was created as diskless, has no partitions, allows unclean election, or has no remote storage.
 //   - A partition has no leader, or has replicas outside the ISR. `message` names the partition.
-//   - From feature level 3, a partition's leader was elected uncleanly, so remote storage may list records that the log has
-//     lost. Call override-switch with `remote_cleaned` first. Elections at a lower level were not recorded, so check remote
-//     storage yourself.
+//   - A partition's leader was elected uncleanly, so remote storage may list records that the log has
+//     lost. Call override-switch with `remote_cleaned` first. Release 0.1.0 did not record elections, so check remote
+//     storage yourself after an election under that release.
 type BeginSwitchRequest struct {
 	TopicID store.TopicID `json:"topic_id"`
 }

@@ -22,7 +22,7 @@ import (
 //
 // `dry_run` reports the classic records that would be lost. `clear_producer_states` removes the producer state of the seal.
 //
-// `remote_cleaned` (feature level 3) confirms that remote storage lists only records of this log, so that pruning resumes.
+// `remote_cleaned` confirms that remote storage lists only records of this log, so that pruning resumes.
 // Send it with `seal_offset` -1 or the current seal, which does not change. It applies to any log, including those of
 // topics created as diskless.
 type OverrideSwitchRequest struct {

@@ -3,7 +3,7 @@ package ops
 import "github.com/cpnode/cpnode/store"
 
 // AdvanceCrossTierLogStartRequest reports the lowest offset in tiered storage, and returns the stored value, which only
-// increases. From feature level 3, an offset above the high watermark returns `OFFSET_OUT_OF_RANGE`, and the first stored
+// increases. An offset above the high watermark returns `OFFSET_OUT_OF_RANGE`, and the first stored
 // value is at least the log start offset.
 type AdvanceCrossTierLogStartRequest struct {
 	Requests []AdvanceLogStart `json:"requests"`

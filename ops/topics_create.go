@@ -11,8 +11,8 @@ import (
 
 // CreateTopicsRequest creates the missing partitions in `first_partition, num_partitions)`. Use it to create topics, add
 // partitions, or complete an interrupted creation. Each topic is created atomically. `config` is merged into the existing
-// configuration. The keys in `unset` (feature level 7) are reset to their [defaults. `compact: true` marks an older topic
-// for compaction. `replication_factor` (feature level 8) counts only for a new topic. `replicas` (feature level 10)
+// configuration. The keys in `unset` are reset to their [defaults. `compact: true` marks an older topic
+// for compaction. `replication_factor` counts only for a new topic. `replicas`
 // replaces the replicas that Kafka's clients are shown for some partitions, in ascending order; a list without brokers is removed.
 //
 //   - These cases return `INVALID_REQUEST`: a first partition above the partition count, a count over the limit, an illegal
@@ -22,7 +22,7 @@ import (
 //     unknown to Kafka other than `diskless.enable`, returns status 400. The control plane acts on `cleanup.policy`,
 //     `retention.*`, `diskless.enable`, `remote.storage.enable`, `unclean.leader.election.enable`, `table.*` and the keys of
 //     compaction. The Kafka listener acts on a few more.
-//   - From feature level 11, a new `__consumer_offsets` is the read-only [feed of offsets](consumer-offsets-topic.md), and the names
+//   - A new `__consumer_offsets` is the read-only [feed of offsets](consumer-offsets-topic.md), and the names
 //     of Kafka's other internal topics return `INVALID_REQUEST`.
 type CreateTopicsRequest struct {
 	Topics []CreateTopic `json:"topics"`
@@ -35,18 +35,18 @@ type CreateTopic struct {
 	FirstPartition int32             `json:"first_partition" default:"0" min:"0"`
 	NumPartitions  int32             `json:"num_partitions" min:"0" doc:"Desired number of partitions; existing partitions are unchanged."`
 	Config         map[string]string `json:"config" default:"{}" doc:"Config keys to set; others are unchanged."`
-	Unset          []string          `json:"unset,omitzero" default:"[]" doc:"Config keys to reset to their defaults. Requires feature level 7."`
-	Compact        bool              `json:"compact,omitzero" default:"false" doc:"Mark a topic for compaction whose cleanup.policy had compact before feature level 7. Requires that level."`
+	Unset          []string          `json:"unset,omitzero" default:"[]" doc:"Config keys to reset to their defaults."`
+	Compact        bool              `json:"compact,omitzero" default:"false" doc:"Mark a topic for compaction whose cleanup.policy had compact before the cluster supported compaction."`
 
-	ReplicationFactor int16 `json:"replication_factor,omitzero" default:"0" min:"0" doc:"How many replicas are reported to Kafka clients, if the topic is new; 0 = one in each zone. Requires feature level 8."`
+	ReplicationFactor int16 `json:"replication_factor,omitzero" default:"0" min:"0" doc:"How many replicas are reported to Kafka clients, if the topic is new; 0 = one in each zone."`
 
-	SourceClusterID string `json:"source_cluster_id,omitzero" default:"" maxlen:"256" doc:"Makes the topic a copy of a topic in this source cluster. Requires feature level 8."`
+	SourceClusterID string `json:"source_cluster_id,omitzero" default:"" maxlen:"256" doc:"Makes the topic a copy of a topic in this source cluster."`
 
 	SourceTopicID store.TopicID `json:"source_topic_id,omitzero" default:"" doc:"The topic's id in the source cluster."`
 
-	SourceDefaults map[string]string `json:"source_defaults,omitzero" default:"{}" doc:"Replaces what a copy inherits. Requires feature level 10."`
+	SourceDefaults map[string]string `json:"source_defaults,omitzero" default:"{}" doc:"Replaces what a copy inherits."`
 
-	Replicas []store.ReplicaList `json:"replicas,omitzero" default:"[]" doc:"Replica lists, for display only. Requires feature level 10."`
+	Replicas []store.ReplicaList `json:"replicas,omitzero" default:"[]" doc:"Replica lists, for display only."`
 }
 
 // isCopy reports whether the topic is to be a copy of a topic in another cluster: see migration.go.

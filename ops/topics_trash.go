@@ -10,7 +10,7 @@ type TrashTopicsRequest struct {
 	TopicIDs []store.TopicID `json:"topic_ids" doc:"Unknown IDs are ignored."`
 	Now      bool            `json:"now" default:"false" doc:"Delete permanently, including topics that are in the trash."`
 	DryRun   bool            `json:"dry_run" default:"false" doc:"Dry run: change nothing."`
-	Pruned   bool            `json:"pruned,omitzero" default:"false" doc:"Record that the topics were pruned because a declaration omitted them. Requires feature level 10."`
+	Pruned   bool            `json:"pruned,omitzero" default:"false" doc:"Record that the topics were pruned because a declaration omitted them."`
 }
 
 // TrashTopicsResponse has one result for each topic, in request order.

@@ -9,10 +9,10 @@ import (
 
 // DescribeTransactionsRequest describes transactional ids, with the partitions of their open transactions. An unknown id
 // returns `TRANSACTIONAL_ID_NOT_FOUND`. With `brief`, only the entries of `partitions` that are in the open transaction are
-// listed (feature level 8).
+// listed.
 type DescribeTransactionsRequest struct {
 	TransactionalIDs []string `json:"transactional_ids"`
-	Brief            bool     `json:"brief,omitzero" default:"false" doc:"List only the partitions specified in partitions. Requires feature level 8."`
+	Brief            bool     `json:"brief,omitzero" default:"false" doc:"List only the partitions specified in partitions."`
 	Partitions       []LogRef `json:"partitions,omitzero" default:"[]" doc:"Only with brief: each partition is listed if the open transaction includes it."`
 }
 

@@ -3,7 +3,7 @@ package main
 import "github.com/cpnode/cpnode/test/framework/mutation"
 
 var glueBugs = []mutation.Row{
-	{"glue: a drill publishes", "server/internal/glue/state.go", "ops.OwnsTables(lineage) && ", "",
+	{"glue: a drill publishes", "server/internal/glue/state.go", "c.mayPublish = ops.OwnsTables(lineage)", "c.mayPublish = true",
 		withFeature("glue", "a drill publishes to Glue")},
 	{"glue: an erasure completes early", "server/internal/glue/publisher.go",
 		"		record.BehindSince = 0\n", "		record.BehindSince = 0\n		record.Erased = t.Erased\n",

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/archive/internal/replay"
-	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 )
 
@@ -41,11 +40,6 @@ func (r *restorer) laterHolds(replayed *replay.Replayer, workDir string) (later 
 		}
 	}
 	if len(later) == 0 {
-		return nil, nil
-	}
-	if replayed.Machine.FeatureLevel() < ops.HoldsLevel {
-		r.notify("warning: the holds of later backups end, because this state is below feature level %d: "+
-			"those backups can then lose records", ops.HoldsLevel)
 		return nil, nil
 	}
 	r.notify("note: the holds of later backups are kept, the last until %s", time.UnixMilli(until).UTC().Format(time.RFC3339))

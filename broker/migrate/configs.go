@@ -29,11 +29,11 @@ type copyConfig struct {
 
 // configOfCopy includes the source's defaults, or seven days of retention would become unlimited. present is the copy, or a zero value
 // for a new one. It supplies what the source hides: the values behind a fence, and some defaults that the topic overrides.
-func configOfCopy(source admin.Config, present *ops.TopicInfo, level uint64) copyConfig {
+func configOfCopy(source admin.Config, present *ops.TopicInfo) copyConfig {
 	values := cleanValues(source.Values)
 	overridden := cleanValues(source.Overridden)
 	config := copyConfig{own: map[string]string{}, defaults: map[string]string{}}
-	for _, name := range keysToCopy(values, level) {
+	for _, name := range keysToCopy(values) {
 		value, isKnown := values[name]
 		_, isOwn := source.Own[name]
 		if source.Fenced() && admin.Fence[name] != "" {
@@ -100,32 +100,25 @@ func cleanValues(source map[string]string) map[string]string {
 	return values
 }
 
-// keysToCopy leaves out the keys that the feature level lacks. It also leaves out a schema validation with a subject name strategy
-// that is unknown here, because any other strategy would reject the topic's records.
-func keysToCopy(values map[string]string, level uint64) []string {
+// keysToCopy leaves out a schema validation with a subject name strategy that is unknown here, because any other strategy
+// would reject the topic's records.
+func keysToCopy(values map[string]string) []string {
 	var unsupported []string
 	for _, validation := range []topicconfig.SchemaValidation{topicconfig.KeySchema, topicconfig.ValueSchema} {
 		if !validation.Strategy.IsValid(validation.Strategy.Text(values)) {
 			unsupported = append(unsupported, validation.Enable.Name, validation.Strategy.Name)
 		}
 	}
-	return filter(copiedKeys, func(name string) bool {
-		return topicconfig.Find(name).Level() <= level && !slices.Contains(unsupported, name)
-	})
-}
-
-// copyConfigOf is configOfCopy at this cluster's feature level.
-func (c *Controller) copyConfigOf(source admin.Config, present *ops.TopicInfo) copyConfig {
-	return configOfCopy(source, present, c.config.FeatureLevel())
+	return filter(copiedKeys, func(name string) bool { return !slices.Contains(unsupported, name) })
 }
 
 // skippedKeys are those that a topic sets at the source, and its copy does not get.
-func skippedKeys(source admin.Config, level uint64) []string {
-	copied := append(keysToCopy(cleanValues(source.Values), level), keyTimestampDifference)
+func skippedKeys(source admin.Config) []string {
+	copied := append(keysToCopy(cleanValues(source.Values)), keyTimestampDifference)
 	return filter(slices.Sorted(maps.Keys(source.Own)), func(key string) bool { return !slices.Contains(copied, key) })
 }
 
-// ownsDefaults reports whether a copy was made below ops.SourceDefaultsLevel. An upgrade leaves its configs as they are.
+// ownsDefaults reports whether a copy was made below feature level 10. An upgrade leaves its configs as they are.
 func ownsDefaults(t *ops.TopicInfo, config copyConfig) bool {
 	isOwn := func(key string) bool { _, has := t.Config[key]; return has }
 	return len(t.Defaults) == 0 && slices.ContainsFunc(slices.Collect(maps.Keys(config.defaults)), isOwn)
@@ -133,8 +126,8 @@ func ownsDefaults(t *ops.TopicInfo, config copyConfig) bool {
 
 // mirror gives a copy the partitions and configs of its source, and creates it if need be.
 func (c *Controller) mirror(ctx context.Context, t *ops.TopicInfo, source *admin.Topic) error {
-	config := c.copyConfigOf(source.Config, t)
-	if c.config.FeatureLevel() < ops.SourceDefaultsLevel || ownsDefaults(t, config) {
+	config := configOfCopy(source.Config, t)
+	if ownsDefaults(t, config) {
 		config = copyConfig{own: config.values()}
 	}
 	change := ops.CreateTopic{

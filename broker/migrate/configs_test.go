@@ -5,11 +5,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/broker/migrate/internal/admin"
-	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
-	"github.com/cpnode/cpnode/store"
 )
 
 func TestCopiedConfig(t *testing.T) {
@@ -37,7 +34,7 @@ func TestCopiedConfig(t *testing.T) {
 			want:   config{"message.timestamp.after.max.ms": "9", "message.timestamp.before.max.ms": "9"},
 		},
 	} {
-		got := configOfCopy(admin.Config{Values: c.values, Own: c.own}, &ops.TopicInfo{Config: c.present}, ops.FeatureLevel)
+		got := configOfCopy(admin.Config{Values: c.values, Own: c.own}, &ops.TopicInfo{Config: c.present})
 		require.Equal(t, c.want, got.values(), name)
 	}
 }
@@ -65,7 +62,7 @@ func TestSourceDefaultsAreKeptApart(t *testing.T) {
 			want:    copyConfig{own: config{}, defaults: config{size: "5"}},
 		},
 	} {
-		require.Equal(t, c.want, configOfCopy(c.source, &c.present, ops.FeatureLevel), name)
+		require.Equal(t, c.want, configOfCopy(c.source, &c.present), name)
 	}
 }
 
@@ -73,22 +70,10 @@ func TestSchemaValidationIsCopiedOnlyIfItCanWork(t *testing.T) {
 	const enable, strategy = "confluent.value.schema.validation", "confluent.value.subject.name.strategy"
 	own := map[string]string{enable: "true"}
 	source := admin.Config{Values: own, Own: own}
-	require.Equal(t, own, configOfCopy(source, &ops.TopicInfo{}, 10).values())
-	require.Empty(t, configOfCopy(source, &ops.TopicInfo{}, 9).values())
-	require.Equal(t, []string{enable}, skippedKeys(source, 9))
+	require.Equal(t, own, configOfCopy(source, &ops.TopicInfo{}).values())
 	own[strategy] = "com.shop.OwnStrategy"
-	require.Empty(t, configOfCopy(source, &ops.TopicInfo{}, 10).values())
-	require.Equal(t, []string{enable, strategy}, skippedKeys(source, 10))
-}
-
-func TestAnEarlierLevelNamesTheDefaultsThatAToolWouldRemove(t *testing.T) {
-	topic := &admin.Topic{Config: admin.Config{Values: map[string]string{"retention.ms": "30"}}}
-	s := &selection{Cluster: &admin.Cluster{Topics: map[string]*admin.Topic{"orders": topic}}, names: []string{"orders"}}
-	level := uint64(ops.SourceDefaultsLevel)
-	c := &Controller{config: Config{FeatureLevel: func() uint64 { return level }}}
-	require.Empty(t, c.checkInheritance(s))
-	level--
-	require.Contains(t, c.checkInheritance(s)[0], "declare these: retention.ms")
+	require.Empty(t, configOfCopy(source, &ops.TopicInfo{}).values())
+	require.Equal(t, []string{enable, strategy}, skippedKeys(source))
 }
 
 func TestGroupConfigsThatCannotBeCopiedAreListed(t *testing.T) {
@@ -100,10 +85,10 @@ func TestGroupConfigsThatCannotBeCopiedAreListed(t *testing.T) {
 	copied := &groupConfigCopy{
 		GroupConfigs: &admin.GroupConfigs{Own: map[string]map[string]string{"workers": atSource}}, missing: map[string]map[string]string{},
 	}
-	copied.add("workers", config{ops.ShareDeliveryLimit: "4", ops.ShareMaxLocks: "500"}, ops.DeadLettersLevel-1)
-	require.Equal(t, config{ops.ShareIsolationLevel: "read_committed", ops.ShareRenew: "false"}, copied.missing["workers"])
+	copied.add("workers", config{ops.ShareDeliveryLimit: "4", ops.ShareMaxLocks: "500"})
+	require.Equal(t, config{ops.ShareIsolationLevel: "read_committed", ops.ShareRenew: "false", ops.ShareDeadLetterTopic: "dlq.jobs"},
+		copied.missing["workers"])
 	require.Equal(t, []string{
-		"errors.deadletterqueue.topic.name=dlq.jobs: it requires feature level 11; run cpnode cluster upgrade",
 		"share.auto.offset.reset=never: cpnode does not support this value",
 		`share.delivery.count.limit=3: the group keeps the value "4" that it has in this cluster`,
 		"share.future=1: cpnode has no such key",
@@ -123,14 +108,4 @@ func TestSourceWithoutTopicIDsIsRejected(t *testing.T) {
 	cluster := &admin.Cluster{Topics: map[string]*admin.Topic{"orders": {}}}
 	s := &selection{Cluster: cluster, existing: map[string]*ops.TopicInfo{"orders": {}}}
 	require.ErrorContains(t, new(Controller).checkCopyable(s, "orders"), "Kafka 2.8 or later")
-}
-
-func TestStartNeedsItsFeatureLevel(t *testing.T) {
-	c := New(nil, Config{
-		SourceFile: "unread", Objects: objectstore.NewMemory(nil),
-		Lineage:      func() store.Lineage { return store.Lineage{} },
-		FeatureLevel: func() uint64 { return ops.MigrationLevel - 1 },
-	})
-	_, err := c.Start(t.Context(), &api.StartMigrationRequest{Patterns: []string{"*"}})
-	require.True(t, ops.HasCode(err, ops.UnsupportedFeatureLevel), err)
 }

@@ -51,14 +51,14 @@ func (c *Controller) readGroupConfigs(ctx context.Context, source *admin.Cluster
 			here[g.GroupID] = g.Config
 		}
 		for _, id := range some {
-			result.add(id, here[id], c.config.FeatureLevel())
+			result.add(id, here[id])
 		}
 	}
 	return result, nil
 }
 
 // add decides for each key of a group at the source whether it is copied.
-func (r *groupConfigCopy) add(id string, here map[string]string, featureLevel uint64) {
+func (r *groupConfigCopy) add(id string, here map[string]string) {
 	planned := api.PlannedGroupConfig{GroupID: id, Config: map[string]string{}}
 	missing := map[string]string{}
 	config := groupconfig.ParseConfig(r.Own[id])
@@ -66,13 +66,11 @@ func (r *groupConfigCopy) add(id string, here map[string]string, featureLevel ui
 		value := config[key]
 		own, isSetHere := here[key]
 		var reason string
-		switch needed := groupadmin.FeatureLevelOf(key); {
+		switch {
 		case !slices.Contains(groupadmin.Keys, key):
 			reason = "cpnode has no such key"
 		case ops.CheckGroupConfig(key, value) != nil:
 			reason = "cpnode does not support this value"
-		case featureLevel < needed:
-			reason = fmt.Sprintf("it requires feature level %d; run cpnode cluster upgrade", needed)
 		case isSetHere && own != value:
 			reason = fmt.Sprintf("the group keeps the value %q that it has in this cluster", own)
 		}

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"regexp"
-	"slices"
 	"time"
 
 	"github.com/cpnode/cpnode/api"
@@ -47,7 +46,7 @@ func (c *Controller) Plan(ctx context.Context, r *api.PlanMigrationRequest) (*ap
 		return nil, err
 	}
 	plan.Problems = append(plan.Problems, ofValidation...)
-	plan.Checks = slices.Concat(checkOldClients(ctx, s), c.checkInheritance(s))
+	plan.Checks = checkOldClients(ctx, s)
 	checkAllowEveryone(ctx, plan, s)
 	c.planGroups(ctx, plan, s)
 	planFormats(ctx, plan, s)
@@ -66,10 +65,10 @@ func (c *Controller) Plan(ctx context.Context, r *api.PlanMigrationRequest) (*ap
 }
 
 func (c *Controller) plannedTopic(t *admin.Topic, sizes map[string]int64) api.PlannedTopic {
-	config := c.copyConfigOf(t.Config, &ops.TopicInfo{})
+	config := configOfCopy(t.Config, &ops.TopicInfo{})
 	planned := api.PlannedTopic{
 		TopicName: t.Name, Partitions: int64(len(t.Partitions)), Bytes: -1,
-		Config: config.values(), InheritedConfigs: config.inheritedKeys(), SkippedConfigs: skippedKeys(t.Config, c.config.FeatureLevel()),
+		Config: config.values(), InheritedConfigs: config.inheritedKeys(), SkippedConfigs: skippedKeys(t.Config),
 	}
 	planned.Records, _ = lagOf(nil, t.Partitions)
 	if size, known := sizes[t.Name]; known && t.Err == nil {
@@ -116,7 +115,7 @@ func planQuotas(plan *api.PlanMigrationResponse, quotas []admin.Quota) {
 func (c *Controller) planGroups(ctx context.Context, plan *api.PlanMigrationResponse, s *selection) {
 	groups, problems := c.readGroups(ctx, s.names)
 	plan.Groups = c.groupsOf(groups, s.names)
-	plan.Problems = slices.Concat(plan.Problems, problems, c.checkStreamsGroups(groups))
+	plan.Problems = append(plan.Problems, problems...)
 	for _, g := range groups[:min(len(groups), maxListed)] {
 		switch {
 		case g.Coordinates():
@@ -125,11 +124,6 @@ func (c *Controller) planGroups(ctx context.Context, plan *api.PlanMigrationResp
 		case g.Share():
 			plan.ShareGroups = append(plan.ShareGroups, g.ID)
 		}
-	}
-	if len(plan.ShareGroups) > 0 && c.config.FeatureLevel() < ops.GroupPartitionsLevel {
-		plan.Problems = append(plan.Problems, fmt.Sprintf(
-			"copying the start offsets of share groups requires feature level %d; run cpnode cluster upgrade first",
-			ops.GroupPartitionsLevel))
 	}
 	c.planGroupConfigs(ctx, plan, s, groups)
 	if err := c.planNameClashes(ctx, plan, groups); err != nil {
@@ -140,24 +134,6 @@ func (c *Controller) planGroups(ctx context.Context, plan *api.PlanMigrationResp
 		plan.Unknown = append(plan.Unknown, fmt.Sprintf("the internal topics that the patterns omit: %v", err))
 	}
 	plan.OmittedTopics = omitted
-}
-
-// checkStreamsGroups returns one problem for all groups whose applications would fail here at once, or none.
-func (c *Controller) checkStreamsGroups(groups []groupcopy.Group) []string {
-	if c.config.FeatureLevel() >= ops.StreamsGroupsLevel {
-		return nil
-	}
-	var names []string
-	for _, g := range groups {
-		if g.Protocol == groupcopy.StreamsProtocol && len(g.Topics) > 0 {
-			names = append(names, safetext.Name(g.ID))
-		}
-	}
-	if len(names) == 0 {
-		return nil
-	}
-	return []string{fmt.Sprintf("group.protocol=streams requires feature level %d; run cpnode cluster upgrade before these "+
-		"applications move: %s", ops.StreamsGroupsLevel, enumerate(names, ", "))}
 }
 
 // planNameClashes finds the groups whose offsets have no place here: a share group never becomes another, nor another one.

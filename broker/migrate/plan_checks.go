@@ -3,9 +3,6 @@ package migrate
 import (
 	"context"
 	"fmt"
-	"maps"
-	"slices"
-	"strings"
 
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/broker/migrate/internal/admin"
@@ -22,25 +19,6 @@ func checkOldClients(ctx context.Context, s *selection) []string {
 	return []string{"clients older than Kafka 0.11's protocol fail here, and the source may have some: on each of its brokers, " +
 		"the metric kafka.network:type=RequestMetrics,name=RequestsPerSec must count no Produce below version 3, " +
 		"and no Fetch below version 4"}
-}
-
-// checkInheritance returns one warning for all topics that would get the source's defaults as their own configs, or none.
-func (c *Controller) checkInheritance(s *selection) []string {
-	if c.config.FeatureLevel() >= ops.SourceDefaultsLevel {
-		return nil
-	}
-	keys := map[string]bool{}
-	for _, name := range s.names {
-		for _, key := range c.copyConfigOf(s.Topics[name].Config, &ops.TopicInfo{}).inheritedKeys() {
-			keys[key] = true
-		}
-	}
-	if len(keys) == 0 {
-		return nil
-	}
-	return []string{fmt.Sprintf("below feature level %d, the source's defaults become the topics' own configs, which a declarative tool "+
-		"such as Terraform removes; run cpnode cluster upgrade before the switch, or declare these: %s",
-		ops.SourceDefaultsLevel, strings.Join(slices.Sorted(maps.Keys(keys)), ", "))}
 }
 
 // checkAllowEveryone warns if clients of the source may have permissions that no ACL shows.
@@ -62,7 +40,7 @@ func checkAllowEveryone(ctx context.Context, plan *api.PlanMigrationResponse, s 
 // checkSchemaValidation returns one problem for all topics whose records would be rejected after the switch, or none.
 func (c *Controller) checkSchemaValidation(ctx context.Context, s *selection) ([]string, error) {
 	validated := filter(s.names, func(name string) bool {
-		config := c.copyConfigOf(s.Topics[name].Config, &ops.TopicInfo{}).values()
+		config := configOfCopy(s.Topics[name].Config, &ops.TopicInfo{}).values()
 		return topicconfig.KeySchema.Enable.Of(config) || topicconfig.ValueSchema.Enable.Of(config)
 	})
 	if len(validated) == 0 || s.has(schemasTopic) {

@@ -26,7 +26,7 @@ const (
 // leaveSchemaIDsToSource keeps this cluster's registry from giving the ids that the source's registry gives next, or has given in
 // records that were not copied.
 func (c *Controller) leaveSchemaIDsToSource(ctx context.Context, t *ops.TopicInfo) error {
-	if t.TopicName != schemasTopic || c.config.FeatureLevel() < ops.SchemaIDsLevel {
+	if t.TopicName != schemasTopic {
 		return nil
 	}
 	// The registry records the copied ids only every few seconds, and not at all if none is running.

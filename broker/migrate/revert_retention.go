@@ -19,7 +19,7 @@ func (c *Controller) retentionLoss(ctx context.Context, t *ops.TopicInfo, logs [
 	if isUnsealed(t) { // it has no records or configs of its own
 		return nil, nil
 	}
-	there := c.copyConfigOf(source, t).values()
+	there := configOfCopy(source, t).values()
 	var losses []string
 	if stricter := stricterConfigs(t.Config, there); len(stricter) > 0 {
 		losses = append(losses, "the source retains less than this cluster, and may delete records before they are read ("+

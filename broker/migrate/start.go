@@ -30,10 +30,6 @@ func (c *Controller) selectTopics(ctx context.Context, patterns []string) (*sele
 	if err := c.enabled(); err != nil {
 		return nil, err
 	}
-	if c.config.FeatureLevel() < ops.MigrationLevel {
-		return nil, ops.Errorf(ops.UnsupportedFeatureLevel,
-			"migration requires feature level %d; run cpnode cluster upgrade first", ops.MigrationLevel)
-	}
 	all, err := admin.DescribeAll(ctx, c.source)
 	if err != nil {
 		return nil, err
@@ -113,7 +109,7 @@ func (c *Controller) checkCopyable(s *selection, name string) error {
 	case source.Config.Fenced():
 		return fmt.Errorf("topic %s has the fence of an earlier switch: reset max.message.bytes and compression.type at the source", name)
 	}
-	config := c.copyConfigOf(source.Config, &ops.TopicInfo{}).values()
+	config := configOfCopy(source.Config, &ops.TopicInfo{}).values()
 	if err := cmp.Or(ops.CheckTopicConfig(config, c.config.FeatureLevel()), ops.CheckCompactionLags(config)); err != nil {
 		return fmt.Errorf("topic %s: %s", name, err.Message)
 	}
@@ -160,7 +156,7 @@ func (c *Controller) Start(ctx context.Context, r *api.StartMigrationRequest) (*
 	if err != nil {
 		return nil, err
 	}
-	warnings := slices.Concat(s.checkLaterPermissions(), c.checkStreamsGroups(groups), ofRegistry, ofValidation, c.checkInheritance(s))
+	warnings := slices.Concat(s.checkLaterPermissions(), ofRegistry, ofValidation)
 	if len(omitted) > 0 {
 		warnings = append(warnings, "these internal topics of Streams or Connect have no copy; start them before their application "+
 			"moves, or it loses its state: "+enumerate(omitted, ", "))

@@ -19,6 +19,20 @@ type LogChanges struct {
 	Reset bool
 }
 
+// LogSource is the way in which a control plane reports changed partitions to a broker. Exactly one field is set.
+type LogSource struct {
+	// Watch is [Embedded.WatchLogs]. A node has the state, and reports the changes of all partitions.
+	Watch func(context.Context) iter.Seq[LogChanges]
+	// Follow is [Remote.FollowLogs]. A stateless broker subscribes to the partitions that it needs.
+	Follow func(notify func(LogChanges)) *LogSubscription
+}
+
+// LogSource returns WatchLogs as the source of changed partitions.
+func (e *Embedded) LogSource() LogSource { return LogSource{Watch: e.WatchLogs} }
+
+// Stateless returns false, because a node has the state.
+func (*Embedded) Stateless() bool { return false }
+
 // WatchLogs follows the partitions of this node's state until ctx ends: commits, merges, moved log starts, created
 // and deleted topics. Each event comes after stale reads see its changes. The first event is a reset; so is one after
 // the state was replaced, or when the consumer has fallen far behind. A slow consumer delays nobody.

@@ -8,15 +8,12 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// accounts returns nil and the error if the client lacks the permission, or the control plane lacks Accounts.
-func (b *Broker) accounts(c *call) (Accounts, itemStatus) {
-	switch {
-	case !c.mayCluster():
-		return nil, itemStatus{clusterDenied, c.denialMessage()}
-	case !b.planeHas.accounts:
-		return nil, errorStatus(kerr.SecurityDisabled, "this broker's control plane does not support users and ACLs")
+// admitAccountRequest returns an error status if the client may not send this request about users or ACLs.
+func admitAccountRequest(c *call) itemStatus {
+	if !c.mayCluster() {
+		return itemStatus{clusterDenied, c.denialMessage()}
 	}
-	return b.plane, itemStatus{}
+	return itemStatus{}
 }
 
 // accessChangeStatus returns the status of a change of users or ACLs. Nodes that lag are only logged, since Kafka's responses have no

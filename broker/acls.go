@@ -12,7 +12,7 @@ import (
 )
 
 // findACLs returns the ACLs that a filter matches.
-func findACLs(ctx context.Context, accounts Accounts, f *kmsg.DeleteACLsRequestFilter) ([]ops.ACL, itemStatus) {
+func (b *Broker) findACLs(ctx context.Context, f *kmsg.DeleteACLsRequestFilter) ([]ops.ACL, itemStatus) {
 	r := &ops.DescribeAclsRequest{
 		ResourceType: aclResources.name(f.ResourceType), PatternType: aclPatterns.name(f.ResourcePatternType),
 		Operation: aclOperations.name(f.Operation), Permission: aclPermissions.name(f.PermissionType),
@@ -28,7 +28,7 @@ func findACLs(ctx context.Context, accounts Accounts, f *kmsg.DeleteACLsRequestF
 			return nil, itemStatus{}
 		}
 	}
-	found, err := accounts.DescribeAcls(ctx, r)
+	found, err := b.plane.DescribeAcls(ctx, r)
 	if err != nil {
 		return nil, planeErrorStatus(err)
 	}
@@ -39,9 +39,9 @@ func findACLs(ctx context.Context, accounts Accounts, f *kmsg.DeleteACLsRequestF
 // describeACLs lists ACLs by resource.
 func (b *Broker) describeACLs(ctx context.Context, c *call, r *kmsg.DescribeACLsRequest) *kmsg.DescribeACLsResponse {
 	var found []ops.ACL
-	accounts, v := b.accounts(c)
-	if accounts != nil {
-		found, v = findACLs(ctx, accounts, &kmsg.DeleteACLsRequestFilter{
+	v := admitAccountRequest(c)
+	if v.code == 0 {
+		found, v = b.findACLs(ctx, &kmsg.DeleteACLsRequestFilter{
 			ResourceType: r.ResourceType, ResourceName: r.ResourceName, ResourcePatternType: r.ResourcePatternType,
 			Principal: r.Principal, Host: r.Host, Operation: r.Operation, PermissionType: r.PermissionType,
 		})
@@ -92,12 +92,12 @@ func fromKafkaACL(a *kmsg.CreateACLsRequestCreation) ops.ACL {
 
 // createACLs creates the ACLs of a request that are valid.
 func (b *Broker) createACLs(ctx context.Context, c *call, r *kmsg.CreateACLsRequest) *kmsg.CreateACLsResponse {
-	accounts, rejection := b.accounts(c)
+	rejection := admitAccountRequest(c)
 	statuses := make([]itemStatus, len(r.Creations))
 	var valid []ops.ACL
 	for i := range r.Creations {
 		statuses[i] = rejection
-		if accounts == nil {
+		if rejection.code != 0 {
 			continue
 		}
 		one := []ops.ACL{fromKafkaACL(&r.Creations[i])}
@@ -106,7 +106,7 @@ func (b *Broker) createACLs(ctx context.Context, c *call, r *kmsg.CreateACLsRequ
 		}
 	}
 	written := writeACLs(c, valid, func(some []ops.ACL) itemStatus {
-		return b.accessChangeStatus(accounts.CreateAcls(ctx, &ops.CreateAclsRequest{ACLs: some}))
+		return b.accessChangeStatus(b.plane.CreateAcls(ctx, &ops.CreateAclsRequest{ACLs: some}))
 	})
 	b.warnOfIneffectiveDenials(written)
 	response := kmsg.NewPtrCreateACLsResponse()
@@ -136,22 +136,23 @@ const maxMatchedACLs = 100_000
 
 // deleteACLs deletes the ACLs that the filters match.
 func (b *Broker) deleteACLs(ctx context.Context, c *call, r *kmsg.DeleteACLsRequest) *kmsg.DeleteACLsResponse {
-	accounts, v := b.accounts(c)
+	v := admitAccountRequest(c)
+	isAllowed := v.code == 0
 	response := kmsg.NewPtrDeleteACLsResponse()
 	found := make([][]ops.ACL, len(r.Filters))
 	var all []ops.ACL
 	for i := range r.Filters {
 		if len(all) > maxMatchedACLs {
 			v = errorStatus(kerr.InvalidRequest, "the preceding filters match too many ACLs: send this filter in a separate request")
-		} else if accounts != nil {
-			found[i], v = findACLs(ctx, accounts, &r.Filters[i])
+		} else if isAllowed {
+			found[i], v = b.findACLs(ctx, &r.Filters[i])
 		}
 		c.reserve(ctx, 2*len(found[i]), 0)
 		all = append(all, found[i]...)
 		response.Results = append(response.Results, kmsg.DeleteACLsResponseResult{ErrorCode: v.code, ErrorMessage: v.message})
 	}
 	written := writeACLs(c, all, func(some []ops.ACL) itemStatus {
-		return b.accessChangeStatus(accounts.DeleteAcls(ctx, &ops.DeleteAclsRequest{ACLs: some}))
+		return b.accessChangeStatus(b.plane.DeleteAcls(ctx, &ops.DeleteAclsRequest{ACLs: some}))
 	})
 	for i := range found {
 		for _, acl := range found[i] {

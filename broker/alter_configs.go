@@ -103,7 +103,7 @@ func (b *Broker) changeConfig(ctx context.Context, c *call, change *configChange
 	t := ops.CreateTopic{TopicID: info.TopicID, TopicName: info.TopicName}
 	var v itemStatus
 	t.Config, t.Unset, v = b.changedConfig(info.Config, change)
-	if change.replaces && len(info.Defaults) == 0 { // a topic from before ops.InheritedConfigLevel has the default as its own
+	if change.replaces && len(info.Defaults) == 0 { // a topic created below feature level 8 has the default as its own
 		t.Unset = slices.DeleteFunc(t.Unset, func(key string) bool {
 			value, isDefault := b.topicDefaults()[key]
 			return isDefault && value == info.Config[key]
@@ -148,11 +148,8 @@ func (b *Broker) changedConfig(present map[string]string, change *configChange) 
 			if (sets || deleted[key]) && cmp.Or(value, topicKeys[key].Default) != b.config.topicValue(present, key) {
 				return nil, nil, errorStatus(kerr.InvalidConfig, key+" of an existing topic cannot be changed")
 			}
-		case !has || sets || (!deleted[key] && !change.replaces):
-		case b.featureLevel() >= ops.KafkaLevel:
+		case has && !sets && (deleted[key] || change.replaces):
 			unset = append(unset, key)
-		default:
-			set[key] = b.config.topicDefault(key)
 		}
 	}
 	return set, unset, itemStatus{}

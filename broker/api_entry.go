@@ -2,7 +2,6 @@ package broker
 
 import (
 	"context"
-	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -12,7 +11,6 @@ type apiEntry struct {
 	key      int16
 	name     string
 	min, max int16 // the supported versions
-	feature  apiFeature
 	needs    needs
 	routing  routing
 	// fencedSince is the first version whose clients know PRODUCER_FENCED, if the request can fail with it.
@@ -25,35 +23,13 @@ type apiEntry struct {
 // apiTable holds the supported requests by their API key.
 type apiTable map[int16]*apiEntry
 
-// apiFeature is what the control plane and its feature level must support before ApiVersions lists a request. A client that does
-// not find the request there fails with its own error message. The zero value is invalid.
-type apiFeature int
-
-const (
-	baseFeature apiFeature = iota + 1 // always supported
-	transactionsFeature
-	consumerGroupsFeature // the consumer group protocol (KIP-848)
-	shareGroupsFeature
-	streamsGroupsFeature
-)
-
-// section returns the entries of the requests that belong to a feature.
-func section(feature apiFeature, entries ...apiEntry) []apiEntry {
-	for i := range entries {
-		entries[i].feature = feature
-	}
-	return entries
-}
-
 // tableOf panics on a mistake in the table, so that no broker starts with one.
-func tableOf(sections ...[]apiEntry) apiTable {
+func tableOf(entries ...apiEntry) apiTable {
 	table := apiTable{}
-	for _, entry := range slices.Concat(sections...) {
+	for _, entry := range entries {
 		switch {
 		case entry.needs == (needs{}):
 			panic("broker: the table does not say what " + entry.name + " needs")
-		case entry.feature == 0:
-			panic("broker: the table does not say to which feature " + entry.name + " belongs")
 		case entry.routing.server == 0:
 			panic("broker: the table does not say how " + entry.name + " is forwarded")
 		case entry.routing.server == groupCoordinator && entry.routing.key != entry.key:

@@ -12,9 +12,6 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// deleteGroupsV3Level is the feature level from which every coordinator to which a broker may forward the request knows that version.
-const deleteGroupsV3Level = 11
-
 // apiVersions lists the API table. It lists Produce from version 0, although the oldest versions close the connection, because
 // librdkafka infers the supported codecs from that.
 func (b *Broker) apiVersions(_ context.Context, c *call, r *kmsg.ApiVersionsRequest) *kmsg.ApiVersionsResponse {
@@ -25,39 +22,15 @@ func (b *Broker) apiVersions(_ context.Context, c *call, r *kmsg.ApiVersionsRequ
 	}
 	c.conn.knownLibrary.Store(new(clientlib.Of(r)))
 	b.addFeatures(response)
-	unsupported := b.unsupportedFeatures()
 	for key, s := range b.apis {
-		if slices.Contains(unsupported, s.feature) {
-			continue
-		}
 		k := kmsg.ApiVersionsResponseApiKey{ApiKey: key, MinVersion: s.min, MaxVersion: s.max}
 		if key == int16(kmsg.Produce) {
 			k.MinVersion = 0
-		}
-		if key == int16(kmsg.DeleteGroups) && b.featureLevel() < deleteGroupsV3Level {
-			k.MaxVersion = 2
 		}
 		response.ApiKeys = append(response.ApiKeys, k)
 	}
 	slices.SortFunc(response.ApiKeys, func(x, y kmsg.ApiVersionsResponseApiKey) int { return int(x.ApiKey) - int(y.ApiKey) })
 	return response
-}
-
-// unsupportedFeatures returns those that the control plane or its feature level does not allow.
-func (b *Broker) unsupportedFeatures() (features []apiFeature) {
-	if b.refusesTransactions() {
-		features = append(features, transactionsFeature)
-	}
-	if !b.groups.ServesConsumerType() {
-		features = append(features, consumerGroupsFeature)
-	}
-	if !b.servesShareGroups() {
-		features = append(features, shareGroupsFeature)
-	}
-	if !b.servesStreamsGroups() {
-		features = append(features, streamsGroupsFeature)
-	}
-	return features
 }
 
 // softwareName is Kafka's rule for the name and the version of a client's software.
@@ -74,25 +47,15 @@ func (b *Broker) addFeatures(response *kmsg.ApiVersionsResponse) {
 		Name: featureName, MinVersion: 1, MaxVersion: ops.FeatureLevel,
 	}}
 	level := int16(b.featureLevel())
-	if level > 0 {
-		response.FinalizedFeaturesEpoch = int64(level) // it only ever rises
-		response.FinalizedFeatures = []kmsg.ApiVersionsResponseFinalizedFeature{{
-			Name: featureName, MinVersionLevel: level, MaxVersionLevel: level,
-		}}
-	}
-	// The level decides alone: the Java client ignores features whose epoch it has already seen.
-	if b.planeHas.transactions && level >= ops.TransactionsLevel {
-		addFeature(response, transactionFeature, transactionVersion)
-	}
-	if b.groups.ServesConsumerType() {
-		addFeature(response, "group.version", 1)
-	}
-	if b.servesShareGroups() {
-		addFeature(response, "share.version", b.shareVersion())
-	}
-	if b.servesStreamsGroups() {
-		addFeature(response, "streams.version", 1)
-	}
+	response.FinalizedFeaturesEpoch = int64(level) // it only ever rises
+	response.FinalizedFeatures = []kmsg.ApiVersionsResponseFinalizedFeature{{
+		Name: featureName, MinVersionLevel: level, MaxVersionLevel: level,
+	}}
+	// These versions may change only with the feature level: the Java client ignores features whose epoch it has already seen.
+	addFeature(response, transactionFeature, transactionVersion)
+	addFeature(response, "group.version", 1)
+	addFeature(response, "share.version", shareVersion)
+	addFeature(response, "streams.version", 1)
 }
 
 func addFeature(response *kmsg.ApiVersionsResponse, name string, version int16) {

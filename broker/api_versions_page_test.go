@@ -15,18 +15,11 @@ var updatePage = flag.Bool("update-page", false, "write docs/api-versions.md")
 
 func TestAPIVersionsPage(t *testing.T) {
 	const file = "../docs/api-versions.md"
-	page := "# API versions\n\nThe Kafka requests that brokers serve. `make docs` generates this page from their table. " +
-		"Some are listed only from a [feature level](feature-levels.md).\n\n" +
-		"| key | request | versions | feature level |\n| --- | --- | --- | --- |\n"
+	page := "# API versions\n\nThe Kafka requests that brokers serve. `make docs` generates this page from their table.\n\n" +
+		"| key | request | versions |\n| --- | --- | --- |\n"
 	for _, key := range slices.Sorted(maps.Keys(apis)) {
-		s, level := apis[key], ""
-		switch s.feature {
-		case transactionsFeature, consumerGroupsFeature:
-			level = "7 "
-		case shareGroupsFeature:
-			level = "8 "
-		}
-		page += fmt.Sprintf("| %d | %s | %d to %d | %s|\n", key, s.name, s.min, s.max, level)
+		s := apis[key]
+		page += fmt.Sprintf("| %d | %s | %d to %d |\n", key, s.name, s.min, s.max)
 	}
 	if *updatePage {
 		require.NoError(t, os.WriteFile(file, []byte(page), 0o644))

@@ -19,16 +19,15 @@ const (
 
 func TestMistakesInTheTablePanic(t *testing.T) {
 	valid := *apis[int16(kmsg.Heartbeat)]
-	require.PanicsWithValue(t, "broker: the table has Heartbeat twice", func() { tableOf([]apiEntry{valid, valid}) })
+	require.PanicsWithValue(t, "broker: the table has Heartbeat twice", func() { tableOf(valid, valid) })
 	for want, damage := range map[string]func(*apiEntry){
 		"does not say what Heartbeat needs":                   func(e *apiEntry) { e.needs = needs{} },
-		"does not say to which feature Heartbeat belongs":     func(e *apiEntry) { e.feature = 0 },
 		"does not say how Heartbeat is forwarded":             func(e *apiEntry) { e.routing = routing{} },
 		"forwards Heartbeat by the groups of another request": func(e *apiEntry) { e.routing = offsetFetchRouting },
 	} {
 		entry := valid
 		damage(&entry)
-		require.PanicsWithValue(t, "broker: the table "+want, func() { tableOf([]apiEntry{entry}) })
+		require.PanicsWithValue(t, "broker: the table "+want, func() { tableOf(entry) })
 	}
 }
 

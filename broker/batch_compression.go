@@ -8,7 +8,6 @@ import (
 
 	"github.com/cpnode/cpnode/internal/kafka/recordbatch"
 	"github.com/cpnode/cpnode/internal/kafka/topicconfig"
-	"github.com/cpnode/cpnode/ops"
 )
 
 // topicCompression returns false if a topic keeps the codecs of its producers.
@@ -30,7 +29,7 @@ func topicCompression(config map[string]string) (recordbatch.Compression, bool) 
 func (p *produceCall) recompress(ctx context.Context, b checkedBatch, config map[string]string,
 	maxBytes int) (recordbatch.Batch, *batchError) {
 	target, ok := topicCompression(config)
-	if !ok || b.Has(target) || p.broker.featureLevel() < ops.RecompressionLevel {
+	if !ok || b.Has(target) {
 		return b.Batch, nil
 	}
 	// The memory pool lets one request exceed its limit, so small batches that grow need a bound of their own.

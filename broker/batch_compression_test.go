@@ -11,11 +11,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/broker/internal/memory"
 	"github.com/cpnode/cpnode/internal/kafka/recordbatch"
 	"github.com/cpnode/cpnode/internal/kafka/recordbatch/batchtest"
-	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode"
 	"github.com/cpnode/cpnode/test/framework/simtime"
 )
@@ -86,22 +84,14 @@ func TestRecompressedBatchesAreBounded(t *testing.T) {
 	})
 }
 
-// earlierPlane is a cluster that has not been upgraded.
-type earlierPlane struct{ *api.Embedded }
-
-func (earlierPlane) FeatureLevel() uint64 { return ops.RecompressionLevel - 1 }
-
-func TestRecompressionNeedsItsLevelAndTakesRequestMemory(t *testing.T) {
+func TestRecompressionTakesRequestMemory(t *testing.T) {
 	simtime.Run(t, func(t *testing.T) {
 		pool, config := memory.NewPool(64<<20), map[string]string{"compression.type": "uncompressed"}
 		a := recordLimits{maxBytes: 1 << 20, maxDecompressed: 1 << 20, ahead: forever, behind: forever}
 		sent, problem := a.checkBatch(snappyBatch(100_000, nil), 9, time.Now())
 		require.Nil(t, problem)
-		p := &produceCall{broker: &Broker{plane: earlierPlane{}}, call: &call{lease: pool.Lease(new(memory.Allowance), true)}}
+		p := &produceCall{broker: &Broker{}, call: &call{lease: pool.Lease(new(memory.Allowance), true)}}
 		stored, _ := p.recompress(t.Context(), sent, config, a.maxBytes)
-		require.Equal(t, sent.Batch, stored)
-		p.broker.plane = startCounted(t).embedded
-		stored, _ = p.recompress(t.Context(), sent, config, a.maxBytes)
 		require.Greater(t, len(stored), 100_000)
 		require.EqualValues(t, cap(stored), pool.Held())
 	})

@@ -31,10 +31,9 @@ import (
 // Broker serves Kafka's clients. Its methods may be called from any goroutine.
 type Broker struct {
 	config        Config
-	plane         fullPlane
-	planeHas      planeFeatures
+	plane         ControlPlane
 	apis          apiTable
-	guard         *access.Guard // nil unless the plane is Guarded
+	guard         *access.Guard
 	logger        *slog.Logger
 	produceErrors lograte.Lines
 	// rejectedAddresses limits the log lines about max.connections.per.ip.

@@ -52,17 +52,6 @@ func (b *Broker) alterClientQuotas(ctx context.Context, c *call, r *kmsg.AlterCl
 }
 
 func (b *Broker) alterQuota(ctx context.Context, change *ops.AlterQuotaRequest, validateOnly bool) itemStatus {
-	switch {
-	case !b.planeHas.quotas:
-		return errorStatus(kerr.InvalidRequest, "this broker's control plane does not support client quotas")
-	case b.featureLevel() < ops.QuotasLevel:
-		return errorStatus(kerr.InvalidRequest, "client quotas require feature level 7; run cpnode cluster upgrade")
-	case b.featureLevel() >= ops.MutationQuotasLevel:
-	case change.ControllerMutationRate == mutationrate.Remove: // no quota can have that rate yet
-		change.ControllerMutationRate = ""
-	case change.ControllerMutationRate != "":
-		return errorStatus(kerr.InvalidRequest, controllerMutationRate+" requires feature level 12; run cpnode cluster upgrade")
-	}
 	if validateOnly {
 		return itemStatus{}
 	}
@@ -140,8 +129,7 @@ type (
 	quotaFilter = kmsg.DescribeClientQuotasRequestComponent
 )
 
-// describeClientQuotas lists the quotas that match a filter. kafka-configs also sends this before it describes users, so a
-// cluster without support for quotas responds with an empty list.
+// describeClientQuotas lists the quotas that match a filter.
 func (b *Broker) describeClientQuotas(
 	ctx context.Context, c *call, r *kmsg.DescribeClientQuotasRequest,
 ) *kmsg.DescribeClientQuotasResponse {
@@ -155,9 +143,6 @@ func (b *Broker) describeClientQuotas(
 		return reject(v)
 	}
 	response := &kmsg.DescribeClientQuotasResponse{Entries: []quotaEntry{}} // the Java client rejects null
-	if !b.planeHas.quotas || b.featureLevel() < ops.QuotasLevel {
-		return response
-	}
 	listed, err := b.plane.ListQuotas(ctx, &ops.ListQuotasRequest{})
 	if err != nil {
 		return reject(planeErrorStatus(err))

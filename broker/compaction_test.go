@@ -239,7 +239,6 @@ func TestLagsOfAnEarlierReleaseRefuseNoOtherChange(t *testing.T) {
 		b, present := startCompacting(t), map[string]string{minLag: "2", maxLag: "1"}
 		topic := &ops.TopicInfo{Config: present}
 		require.Zero(t, b.checkLags(topic, &ops.CreateTopic{Config: map[string]string{minLag: "2", "segment.ms": "5"}}))
-		require.Zero(t, (&Broker{plane: levelSix{}}).checkLags(&ops.TopicInfo{}, &ops.CreateTopic{Config: present}))
 	})
 }
 

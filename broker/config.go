@@ -71,7 +71,7 @@ type Config struct {
 	RowsPerSecond int64
 	// InlineMaxBytes of records travel in one commit instead of an object; 0: none do (produce.inline.max.bytes).
 	// Above InlineRateBytes a second of such batches all go into objects (produce.inline.rate.bytes).
-	// It needs an InlinePlane whose settings have InlineBytes.
+	// It needs a control plane whose settings have InlineBytes.
 	InlineMaxBytes  int
 	InlineRateBytes int64
 	// InlineBudgetBytes a second go inline beyond that rate, for producers that their requests in flight would hold back;

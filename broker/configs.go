@@ -125,7 +125,7 @@ func (b *Broker) checkLags(topic *ops.TopicInfo, change *ops.CreateTopic) itemSt
 		}
 		changed = changed || value != topic.Config[key]
 	}
-	if err := ops.CheckCompactionLags(lags); err != nil && changed && b.featureLevel() >= ops.CompactionLevel {
+	if err := ops.CheckCompactionLags(lags); err != nil && changed {
 		return errorStatus(kerr.InvalidConfig, err.Message)
 	}
 	return itemStatus{}

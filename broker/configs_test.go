@@ -8,8 +8,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/cpnode/cpnode/api"
-	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode"
 	"github.com/cpnode/cpnode/test/framework/simtime"
 )
@@ -84,33 +82,14 @@ func TestKeysThatKafka4DroppedAreDescribedOnlyIfSet(t *testing.T) {
 	})
 }
 
-// levelSix is a control plane whose other nodes may not know what came with ops.KafkaLevel.
-type levelSix struct{ *api.Embedded }
-
-func (levelSix) FeatureLevel() uint64 { return ops.KafkaLevel - 1 }
-
-func TestDeletedConfigBelowItsFeatureLevelIsTheBrokersValue(t *testing.T) {
-	b := &Broker{plane: levelSix{}, config: Config{MaxMessageBytes: 5000}}
-	set, unset, v := b.changedConfig(map[string]string{"max.message.bytes": "9000"},
-		&configChange{ops: []configOp{unsetting("max.message.bytes")}})
-	require.Zero(t, v)
-	require.Empty(t, unset)
-	require.Equal(t, map[string]string{"max.message.bytes": "5000"}, set)
-	require.Equal(t, kerr.InvalidConfig.Code, b.checkConfig(map[string]string{"cleanup.policy": ""}).code)
-}
-
-// levelSeven is a control plane at exactly ops.KafkaLevel, which a new cluster is beyond.
-type levelSeven struct{ *api.Embedded }
-
-func (levelSeven) FeatureLevel() uint64 { return ops.KafkaLevel }
-
-func TestDeletedConfigIsUnsetFromItsFeatureLevelOn(t *testing.T) {
-	b := &Broker{plane: levelSeven{}, config: Config{MaxMessageBytes: 5000}}
-	set, unset, v := b.changedConfig(map[string]string{"max.message.bytes": "9000"},
-		&configChange{ops: []configOp{unsetting("max.message.bytes")}})
-	require.Zero(t, v)
-	require.Empty(t, set)
-	require.Equal(t, []string{"max.message.bytes"}, unset)
+func TestDeletedConfigIsUnset(t *testing.T) {
+	simtime.Run(t, func(t *testing.T) {
+		set, unset, v := startCounted(t).changedConfig(map[string]string{"max.message.bytes": "9000"},
+			&configChange{ops: []configOp{unsetting("max.message.bytes")}})
+		require.Zero(t, v)
+		require.Empty(t, set)
+		require.Equal(t, []string{"max.message.bytes"}, unset)
+	})
 }
 
 func TestDefaultRetentionOutlastsChangesOfOtherKeys(t *testing.T) {

@@ -42,11 +42,3 @@ func (p topicPermissions) MayDescribe(who group.Viewer) func(topic string) bool 
 	id := &access.Identity{Kind: who.Kind, Name: who.Name, Host: host, Groups: who.Groups}
 	return func(topic string) bool { return p.Grants(id, access.Describe.Topic(topic)) }
 }
-
-// permissions is nil where every client may do everything.
-func (b *Broker) permissions() group.Permissions {
-	if b.guard == nil {
-		return nil
-	}
-	return topicPermissions{b.guard}
-}

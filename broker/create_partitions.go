@@ -50,7 +50,7 @@ func (b *Broker) addPartitions(ctx context.Context, c *call, r *kmsg.CreateParti
 		return errorStatus(kerr.InvalidReplicaAssignment, "a replica assignment must have a replica for each new partition")
 	}
 	t := ops.CreateTopic{TopicID: info.TopicID, TopicName: info.TopicName, NumPartitions: r.Count}
-	for i := 0; i < len(r.Assignment) && b.storesReplicas(); i++ {
+	for i := range r.Assignment {
 		t.Replicas = append(t.Replicas, store.ReplicaList{Partition: int32(info.Partitions) + int32(i), Brokers: r.Assignment[i].Replicas})
 	}
 	if v = checkNewReplicas(b.viewOf(ctx, c), info.ReplicationFactor, t.Replicas); v.code != 0 {

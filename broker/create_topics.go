@@ -16,6 +16,7 @@ import (
 	"github.com/cpnode/cpnode/broker/internal/cluster"
 	"github.com/cpnode/cpnode/broker/internal/errcode"
 	"github.com/cpnode/cpnode/internal/kafka/topicconfig"
+	"github.com/cpnode/cpnode/internal/kafka/topicname"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 )
@@ -95,7 +96,7 @@ func (b *Broker) checkCreatedTopic(
 		}
 		t.Config[config.Name] = *config.Value
 	}
-	if t.Config, v = b.checkInternalTopic(r.Topic, ops.CleanTopicConfig(t.Config)); v.code != 0 {
+	if t.Config, v = checkInternalTopic(r.Topic, ops.CleanTopicConfig(t.Config)); v.code != 0 {
 		return t, v
 	}
 	withDefaults := &ops.CreateTopic{Config: b.configOfNew(&t).Config}
@@ -106,12 +107,8 @@ func (b *Broker) checkCreatedTopic(
 	if t.NumPartitions, v = b.askedPartitions(r); v.code != 0 {
 		return t, v
 	}
-	if b.featureLevel() >= ops.ReplicationFactorLevel {
-		t.ReplicationFactor = askedReplicas(r)
-	}
-	if b.storesReplicas() {
-		t.Replicas = askedLists(view, r)
-	}
+	t.ReplicationFactor = askedReplicas(r)
+	t.Replicas = askedLists(view, r)
 	if v = checkNewReplicas(view, t.ReplicationFactor, t.Replicas); v.code != 0 {
 		return t, v
 	}
@@ -210,12 +207,12 @@ func (b *Broker) describeCreated(
 // configOfNew is the config that the control plane gives a topic which is created with its own.
 func (b *Broker) configOfNew(topic *ops.CreateTopic) *ops.TopicInfo {
 	own := topic.Config
-	if b.becomesOffsetsFeed(topic.TopicName) {
+	if topic.TopicName == topicname.Offsets {
 		return &ops.TopicInfo{Config: own}
 	}
 	defaults := topicconfig.ApplicableDefaults(own, b.topicDefaults())
 	info := &ops.TopicInfo{Config: ops.WithDefaults(own, defaults)}
-	if inherited := ops.InheritedKeys(own, defaults); len(inherited) > 0 && b.featureLevel() >= ops.InheritedConfigLevel {
+	if inherited := ops.InheritedKeys(own, defaults); len(inherited) > 0 {
 		info.Defaults = defaults
 		info.Inherited = inherited
 	}

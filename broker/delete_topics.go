@@ -2,7 +2,6 @@ package broker
 
 import (
 	"context"
-	"errors"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -92,12 +91,8 @@ func (b *Broker) deleteTopic(ctx context.Context, c *call, r *kmsg.DeleteTopicsR
 	return t
 }
 
-// trashTopic moves a topic to the trash, or deletes it permanently if the cluster has no trash yet. done receives the log index.
+// trashTopic moves a topic to the trash. done receives the log index.
 func (b *Broker) trashTopic(ctx context.Context, id store.TopicID, done *api.Info) error {
-	ids := []store.TopicID{id}
-	_, err := b.plane.TrashTopics(ctx, &ops.TrashTopicsRequest{TopicIDs: ids}, api.Observe(done))
-	if errors.Is(err, &ops.Error{Code: ops.UnsupportedFeatureLevel}) {
-		_, err = b.plane.DeleteTopics(ctx, &ops.DeleteTopicsRequest{TopicIDs: ids}, api.Observe(done))
-	}
+	_, err := b.plane.TrashTopics(ctx, &ops.TrashTopicsRequest{TopicIDs: []store.TopicID{id}}, api.Observe(done))
 	return err
 }

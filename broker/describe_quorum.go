@@ -46,9 +46,6 @@ func (b *Broker) describeQuorum(ctx context.Context, c *call, r *kmsg.DescribeQu
 }
 
 func (b *Broker) quorumStatus(ctx context.Context) (*api.ClusterStatusResponse, itemStatus) {
-	if !b.planeHas.quorum {
-		return nil, errorStatus(kerr.InvalidRequest, "this broker's control plane does not expose its members")
-	}
 	status, err := b.plane.ClusterStatus(ctx, &api.ClusterStatusRequest{})
 	switch {
 	case err != nil:

@@ -45,8 +45,6 @@ func (b *Broker) admitShareGroup(c *call, id string) itemStatus {
 	switch {
 	case !c.mayGroup(id):
 		return itemStatus{groupDenied, c.denialMessage()}
-	case !b.servesShareGroups():
-		return errorStatus(kerr.UnsupportedVersion, sharesNeedLevel)
 	case !group.ValidID(id):
 		return errorStatus(kerr.InvalidGroupID, "a group ID must be at most 1024 bytes of UTF-8")
 	}

@@ -89,10 +89,6 @@ func (b *Broker) promptsMetadata(c *call) bool {
 
 func (b *Broker) admitCoordinatorKey(c *call, keyType int8, key string) itemStatus {
 	switch {
-	case keyType == coordinatesTransactions && b.refusesTransactions():
-		return itemStatus{
-			b.admitTransaction(c, key), new("transactions are not supported below feature level 7; run cpnode cluster upgrade"),
-		}
 	case keyType == coordinatesTransactions && !c.mayTransaction(key):
 		return itemStatus{code: transactionDenied}
 	case keyType == coordinatesTransactions: // as in Kafka, InitProducerId refuses an invalid ID
@@ -109,7 +105,7 @@ func (b *Broker) admitCoordinatorKey(c *call, keyType int8, key string) itemStat
 // spreadTransactions fills in the node IDs of the coordinators of transactional IDs. Any broker would do, so nothing is stored.
 func (b *Broker) spreadTransactions(view *cluster.View, ids []*coordinator) {
 	for _, id := range ids {
-		if at := view.All.Coordinator(id.Key); at != nil && b.supportsTransactions() {
+		if at := view.All.Coordinator(id.Key); at != nil {
 			id.NodeID = at.ID
 		} else {
 			id.ErrorCode = kerr.CoordinatorNotAvailable.Code
@@ -160,7 +156,6 @@ func (b *Broker) claimGroups(ctx context.Context, view *cluster.View, groups []*
 		return
 	}
 	brokers := view.All
-	mayLeaveUnstored := b.featureLevel() >= ops.GroupLifetimeLevel
 	done, err := split.Each(groups, b.planeLimits().Items, func(_ int, batch []*coordinator) error {
 		claims := &ops.ClaimGroupsRequest{}
 		for _, g := range batch {
@@ -169,7 +164,7 @@ func (b *Broker) claimGroups(ctx context.Context, view *cluster.View, groups []*
 				return errors.New("no broker is registered with the control plane")
 			}
 			claims.Groups = append(claims.Groups, ops.ClaimGroup{GroupID: g.Key, BrokerID: candidate.ID, BrokerEpoch: candidate.Epoch,
-				IfExists: mayLeaveUnstored && candidate.CreatesGroups})
+				IfExists: true})
 		}
 		claimed, err := b.plane.ClaimGroups(ctx, claims)
 		if err != nil {

@@ -3,7 +3,6 @@ package broker
 import (
 	"cmp"
 	"context"
-	"errors"
 	"maps"
 	"slices"
 	"strconv"
@@ -16,11 +15,6 @@ import (
 	"github.com/cpnode/cpnode/broker/internal/errcode"
 	"github.com/cpnode/cpnode/ops"
 )
-
-// hasGroupConfigs reports whether groups can have configs, none of which concern classic groups.
-func (b *Broker) hasGroupConfigs() bool {
-	return b.planeHas.groupConfigs && b.groups.ServesConsumerType()
-}
 
 // groupConfig is what was set for a group, which need not exist.
 func (b *Broker) groupConfig(ctx context.Context, id string) (map[string]string, itemStatus) {
@@ -38,25 +32,12 @@ func (b *Broker) groupConfig(ctx context.Context, id string) (map[string]string,
 }
 
 // groupEntries are all keys of a group's config.
-func (b *Broker) groupEntries(ctx context.Context, id string) (entries []configEntry, v itemStatus) {
-	if !b.hasGroupConfigs() {
-		return nil, v
-	}
+func (b *Broker) groupEntries(ctx context.Context, id string) ([]configEntry, itemStatus) {
 	config, v := b.groupConfig(ctx, id)
 	if v.code != 0 {
 		return nil, v
 	}
-	entries = b.config.groupConfigEntries(config)
-	if !b.servesShareGroups() {
-		entries = slices.DeleteFunc(entries, func(e configEntry) bool { return isShareKey(e.Name) })
-	}
-	if !b.servesDeadLetters() {
-		entries = slices.DeleteFunc(entries, func(e configEntry) bool { return isDeadLetterKey(e.Name) })
-	}
-	if !b.servesStreamsGroups() {
-		entries = slices.DeleteFunc(entries, func(e configEntry) bool { return isStreamsKey(e.Name) })
-	}
-	return entries, v
+	return b.config.groupConfigEntries(config), v
 }
 
 func isStreamsKey(key string) bool { return strings.HasPrefix(key, "streams.") }
@@ -133,23 +114,7 @@ func (c *Config) groupConfigEntries(config map[string]string) (entries []configE
 	return entries
 }
 
-// checkGroupConfigLevel returns an error for a key that the cluster's feature level does not have.
-func (b *Broker) checkGroupConfigLevel(config map[string]string) error {
-	for key := range config {
-		switch {
-		case isDeadLetterKey(key) && !b.servesDeadLetters():
-			return errors.New(key + ": dead-letter topics require feature level 11; run cpnode cluster upgrade")
-		case isStreamsKey(key) && !b.servesStreamsGroups():
-			return errors.New("streams.*: " + streamsNeedLevel)
-		case isShareKey(key) && !b.servesShareGroups():
-			return errors.New("share.*: " + sharesNeedLevel)
-		}
-	}
-	return nil
-}
-
-// CheckGroupConfig returns why a broker rejects the group config that results from adding set to current, or nil. It does not check the
-// feature level.
+// CheckGroupConfig returns why a broker rejects the group config that results from adding set to current, or nil.
 func (c *Config) CheckGroupConfig(current, set map[string]string) error {
 	config := map[string]string{}
 	maps.Copy(config, current)
@@ -177,9 +142,6 @@ func (c *Config) CheckGroupConfig(current, set map[string]string) error {
 }
 
 func (b *Broker) changeGroupConfig(ctx context.Context, c *call, change *configChange, validateOnly bool) itemStatus {
-	if !b.hasGroupConfigs() {
-		return errorStatus(kerr.InvalidRequest, "group configs require feature level 7; run cpnode cluster upgrade")
-	}
 	present, v := b.groupConfig(ctx, change.name)
 	if v.code != 0 {
 		return v
@@ -200,8 +162,7 @@ func (b *Broker) changeGroupConfig(ctx context.Context, c *call, change *configC
 		}
 	}
 	maps.Copy(present, request.Config)
-	err := cmp.Or(b.checkGroupConfigLevel(present), b.config.CheckGroupConfig(present, request.Config))
-	if err != nil {
+	if err := b.config.CheckGroupConfig(present, request.Config); err != nil {
 		return errorStatus(kerr.InvalidConfig, errcode.Message(err))
 	}
 	if validateOnly {
@@ -233,9 +194,6 @@ func canonicalValue(key, value string) string {
 
 // configuredGroups are the ids of the groups that have a config.
 func (b *Broker) configuredGroups(ctx context.Context, c *call) (ids []string, err error) {
-	if !b.hasGroupConfigs() {
-		return nil, nil
-	}
 	for request, more := new(ops.ListGroupConfigsRequest), true; more; {
 		page, err := b.plane.ListGroupConfigs(ctx, request)
 		if err != nil {

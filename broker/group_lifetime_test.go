@@ -81,34 +81,27 @@ func TestOnlyJoinsAndCommitsStoreAGroup(t *testing.T) {
 	})
 }
 
-// A broker of an earlier release serves only groups that are stored for it.
-func TestGroupsOfAnEarlierBrokerAreStoredAtOnce(t *testing.T) {
+func TestABrokerCreatesOnlyItsOwnGroups(t *testing.T) {
 	simtime.Run(t, func(t *testing.T) {
 		b := startCounted(t)
 		b.addTopics(t, 1, 1)
-		earlier, err := b.embedded.RegisterNodeBroker(t.Context(),
-			&ops.RegisterNodeBrokerRequest{NodeID: "earlier", IncarnationID: "0123", Endpoints: []string{"127.0.0.1:1"}, Transient: true})
+		other, err := b.embedded.RegisterNodeBroker(t.Context(),
+			&ops.RegisterNodeBrokerRequest{NodeID: "other", IncarnationID: "0123", Endpoints: []string{"127.0.0.1:1"}, Transient: true})
 		require.NoError(t, err)
 		require.Eventually(t, func() bool { return len(b.brokers.List(t.Context())) == 2 }, patience, time.Millisecond)
 		l, find := dialLine(t, b.addr), &kmsg.FindCoordinatorRequest{Version: 4}
 		for i := range 40 {
 			find.CoordinatorKeys = append(find.CoordinatorKeys, fmt.Sprintf("g%02d", i))
 		}
-		var its []string
+		var foreign []string
 		for _, c := range l.ask(find).(*kmsg.FindCoordinatorResponse).Coordinators {
-			if c.NodeID == earlier.BrokerID {
-				its = append(its, c.Key)
+			if c.NodeID == other.BrokerID {
+				foreign = append(foreign, c.Key)
 			}
 		}
-		require.NotEmpty(t, its)
-		require.Equal(t, its, b.storedGroups(t))
-
-		stored, err := b.embedded.DescribeGroups(t.Context(), &ops.DescribeGroupsRequest{GroupIDs: its[:1]})
-		require.NoError(t, err)
-		_, err = b.embedded.DeleteGroups(t.Context(),
-			&ops.DeleteGroupsRequest{Groups: []ops.DeleteGroup{{GroupID: its[0], GroupEpoch: stored.Groups[0].GroupEpoch}}})
-		require.NoError(t, err)
-		require.Equal(t, kerr.NotCoordinator, l.errorOf(commitRequest(its[0], "t0", 1)), "a broker creates only its own groups")
+		require.NotEmpty(t, foreign)
+		require.Equal(t, kerr.NotCoordinator, l.errorOf(commitRequest(foreign[0], "t0", 1)))
+		require.Empty(t, b.storedGroups(t))
 	})
 }
 

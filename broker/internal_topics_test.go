@@ -9,7 +9,6 @@ import (
 
 	"github.com/cpnode/cpnode/internal/kafka/recordbatch/batchtest"
 	"github.com/cpnode/cpnode/internal/kafka/topicname"
-	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode"
 	"github.com/cpnode/cpnode/test/framework/simtime"
 )
@@ -53,13 +52,8 @@ func TestInternalTopicsAreNoEmptyStandIns(t *testing.T) {
 	})
 }
 
-type planeWithoutFeed struct{ fullPlane }
-
-func (planeWithoutFeed) FeatureLevel() uint64 { return ops.OffsetsFeedLevel - 1 }
-
-func TestNoInternalTopicIsCreatedAutomaticallyBelowTheLevelOfTheFeed(t *testing.T) {
-	b := &Broker{plane: planeWithoutFeed{}}
-	require.False(t, b.mayAutoCreate(topicname.Offsets))
-	require.False(t, b.mayAutoCreate("__transaction_state"))
-	require.True(t, b.mayAutoCreate("__other"))
+func TestTheFeedIsTheOnlyInternalTopicThatIsCreatedAutomatically(t *testing.T) {
+	require.True(t, mayAutoCreate(topicname.Offsets))
+	require.False(t, mayAutoCreate("__transaction_state"))
+	require.True(t, mayAutoCreate("__other"))
 }

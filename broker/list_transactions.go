@@ -29,8 +29,7 @@ func (b *Broker) listTransactions(ctx context.Context, c *call, r *kmsg.ListTran
 		response.ErrorCode = kerr.CoordinatorNotAvailable.Code
 	case !ok:
 		response.ErrorCode = kerr.InvalidRegularExpression.Code
-	case b.refusesTransactions(): // there are none
-	case view.All.ByID(self) == nil || !b.supportsTransactions():
+	case view.All.ByID(self) == nil:
 		response.ErrorCode = kerr.CoordinatorNotAvailable.Code
 	default:
 		err := b.eachTransaction(ctx, filter.onlyOpen(), func(t *ops.TransactionInfo) error {

@@ -24,9 +24,6 @@ func (b *Broker) Serve(l net.Listener) error { return b.ServeListener(l, ops.Lis
 // ServeListener is Serve for a named listener: its clients are told each broker's address for the listener of that name.
 // The caller adds TLS to l if the protocol has it.
 func (b *Broker) ServeListener(l net.Listener, as ops.Listener) error {
-	if as.RequiresSASL() && b.guard == nil {
-		return errors.Join(errors.New("broker: a SASL listener needs a control plane that implements broker.Guarded"), l.Close())
-	}
 	if !b.addListener(l) {
 		return errors.Join(ErrClosed, l.Close())
 	}

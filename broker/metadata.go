@@ -89,7 +89,7 @@ func controller(brokers []cluster.Broker) int32 {
 func (b *Broker) namedTopic(ctx context.Context, c *call, r *kmsg.MetadataRequestTopic, create bool) (*ops.TopicInfo, int16) {
 	name := text(r.Topic)
 	create = create && !c.isReserved(access.Create.Topic(name)) // it would get the default retention
-	create = create && b.mayAutoCreate(name)
+	create = create && mayAutoCreate(name)
 	t, err := b.topic(ctx, c, name, store.TopicID(r.TopicID), 0)
 	if t == nil && err == nil && r.Topic != nil && store.TopicID(r.TopicID).IsZero() {
 		switch {

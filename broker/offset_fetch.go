@@ -23,10 +23,9 @@ func (b *Broker) offsetFetch(ctx context.Context, c *call, r *kmsg.OffsetFetchRe
 		(*await)()
 	}
 	response := kmsg.NewPtrOffsetFetchResponse()
-	stable := r.RequireStable && b.supportsTransactions()
 	if r.Version >= fetchesManyGroups {
 		response.Groups = b.fetchOffsets(ctx, c,
-			distinct(r.Groups, func(g *kmsg.OffsetFetchRequestGroup) string { return g.Group }), stable)
+			distinct(r.Groups, func(g *kmsg.OffsetFetchRequestGroup) string { return g.Group }), r.RequireStable)
 		return response
 	}
 	one := kmsg.NewOffsetFetchRequestGroup()
@@ -37,7 +36,7 @@ func (b *Broker) offsetFetch(ctx context.Context, c *call, r *kmsg.OffsetFetchRe
 	for _, t := range r.Topics {
 		one.Topics = append(one.Topics, kmsg.OffsetFetchRequestGroupTopic{Topic: t.Topic, Partitions: t.Partitions})
 	}
-	result := b.fetchOffsets(ctx, c, []kmsg.OffsetFetchRequestGroup{one}, stable)[0]
+	result := b.fetchOffsets(ctx, c, []kmsg.OffsetFetchRequestGroup{one}, r.RequireStable)[0]
 	response.ErrorCode = result.ErrorCode
 	if r.Version < 2 && result.ErrorCode != 0 { // it has no code for the whole
 		for i := range one.Topics {
@@ -180,7 +179,6 @@ func (g *groupOffsets) name(asked *kmsg.OffsetFetchRequestGroupTopic, info *ops.
 // readOffsets reads the offsets of many groups in few calls.
 func (b *Broker) readOffsets(ctx context.Context, c *call, groups []*groupOffsets, stable bool) {
 	limits := b.planeLimits()
-	trashed := b.featureLevel() >= ops.GroupLifetimeLevel
 	var batch partitionBatch[ops.GroupPartitions, groupOffsets]
 	var wide []*groupOffsets // their offsets exceed one response of the control plane
 	name := func(g *groupOffsets, logs []ops.LogRef) {
@@ -189,7 +187,7 @@ func (b *Broker) readOffsets(ctx context.Context, c *call, groups []*groupOffset
 		}
 	}
 	read := func(asked []ops.GroupPartitions, of []*groupOffsets) error {
-		got, err := b.plane.GetOffsets(ctx, &ops.GetOffsetsRequest{Groups: asked, Pending: stable, Trashed: trashed})
+		got, err := b.plane.GetOffsets(ctx, &ops.GetOffsetsRequest{Groups: asked, Pending: stable, Trashed: true})
 		if len(asked) == 1 && of[0].request.Topics == nil && asked[0].Partitions == nil && ops.HasCode(err, ops.RequestTooLarge) {
 			wide = append(wide, of[0])
 			return nil
@@ -209,7 +207,7 @@ func (b *Broker) readOffsets(ctx context.Context, c *call, groups []*groupOffset
 		} else if g.failed == nil {
 			name(g, slices.SortedFunc(maps.Keys(g.named), ops.LogRef.Compare))
 		}
-		if trashed && g.failed == nil {
+		if g.failed == nil {
 			for some := range slices.Chunk(g.missing, limits.Items) {
 				batch.add(ops.GroupPartitions{GroupID: g.request.Group, TopicNames: some}, g)
 			}

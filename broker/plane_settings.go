@@ -6,7 +6,7 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// featureLevel returns the cluster's feature level, or 0 if the control plane does not report one.
+// featureLevel returns the cluster's feature level.
 func (b *Broker) featureLevel() uint64 { return b.plane.FeatureLevel() }
 
 // leaderEpoch is the current epoch of all partitions. Only a restore or a recovery raises it: a change of leader moves
@@ -24,18 +24,4 @@ func (b *Broker) planeLimits() ops.Limits {
 // topicDefaults are the configs that a new topic gets, if the leader is configured like this broker's node.
 func (b *Broker) topicDefaults() map[string]string {
 	return b.plane.Settings().NewTopics.ConfigAt(b.featureLevel())
-}
-
-// readsInline reports whether every node understands requests for inline records.
-func (b *Broker) readsInline() bool { return b.planeHas.inline && b.featureLevel() >= ops.InlineLevel }
-
-// readsTransactions reports whether every node understands requests for last stable offsets.
-func (b *Broker) readsTransactions() bool { return b.featureLevel() >= ops.TransactionsLevel }
-
-// inlinePlane is nil if the broker writes objects only.
-func (b *Broker) inlinePlane() InlinePlane {
-	if !b.planeHas.inline {
-		return nil
-	}
-	return b.plane
 }

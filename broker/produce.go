@@ -113,15 +113,11 @@ func (p *produceCall) dismiss() func() kmsg.Response {
 func (p *produceCall) checkTransaction() *batchError {
 	switch id := p.request.TransactionID; {
 	case id == nil:
-	case p.broker.refusesTransactions():
-		return rejectBatch(kerr.TransactionalIDAuthorizationFailed, "transactions are not supported")
 	case !hasTransactionalBatch(p.request):
 	case !p.call.mayTransaction(*id):
 		return &batchError{code: transactionDenied}
 	case !ops.ValidTransactionalID(*id):
 		return rejectBatch(kerr.InvalidRequest, "a transactional ID must be 1 to %d bytes of UTF-8", ops.MaxTransactionalIDBytes)
-	case !p.broker.supportsTransactions():
-		return &batchError{code: kerr.NotLeaderForPartition.Code}
 	}
 	return nil
 }

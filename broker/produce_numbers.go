@@ -26,7 +26,7 @@ type provisionalBatch struct {
 // bindToTransaction keeps the batches of transaction version 1 out of any transaction that opens while they wait for
 // their commit. The commit rejects those that belong to no transaction now.
 func (p *produceCall) bindToTransaction(ctx context.Context) {
-	if p.request.TransactionID == nil || p.request.Version >= produceAddsPartition || !p.broker.numbersWrites() {
+	if p.request.TransactionID == nil || p.request.Version >= produceAddsPartition {
 		return
 	}
 	var batches []*write.Batch

@@ -65,10 +65,7 @@ func (b *Broker) findStored(ctx context.Context, log ops.LogRef, batch recordbat
 	if err := b.writer.AwaitProducer(ctx, log, batch.ProducerID()); err != nil {
 		return 0, false, err
 	}
-	request := &ops.GetProducerStateRequest{Requests: []ops.LogRef{log}}
-	if b.featureLevel() >= ops.ProducerFilterLevel {
-		request.ProducerIDs = []int64{batch.ProducerID()}
-	}
+	request := &ops.GetProducerStateRequest{Requests: []ops.LogRef{log}, ProducerIDs: []int64{batch.ProducerID()}}
 	state, err := b.plane.GetProducerState(ctx, request)
 	if err != nil {
 		return 0, false, err

@@ -121,7 +121,7 @@ func startNodes(t testing.TB, n int, options ...func(*raftnode.Config)) *planeNo
 		p.nodes = append(p.nodes, &planeNode{embedded, node, registry, l.Addr().String()})
 	}
 	for _, n := range p.nodes {
-		until(t, "the node is ready", func() bool { return n.node.Ready() == nil && n.node.FeatureLevel() > 0 })
+		until(t, "the node is ready", func() bool { return n.node.Ready() == nil })
 	}
 	return p
 }

@@ -16,9 +16,6 @@ import (
 // Partitions have no replicas to elect or to move: leaders follow from the live brokers. But a tool that names the replicas of a
 // partition waits until Metadata shows them, so such a list is stored for display.
 
-// storesReplicas reports whether replica lists are stored. Below that feature level they are accepted and ignored.
-func (b *Broker) storesReplicas() bool { return b.featureLevel() >= ops.ReplicaListsLevel }
-
 // knownPartition is 0 if the partition exists. It asks for no permission on the topic, as these requests are
 // about the cluster.
 func (b *Broker) knownPartition(ctx context.Context, c *call, topic string, partition int32) int16 {
@@ -101,7 +98,7 @@ func sortedByPartition(lists []store.ReplicaList) []store.ReplicaList {
 // storeReplicas writes the changes of one topic in one entry. The handler ends with awaitWrites.
 func (b *Broker) storeReplicas(ctx context.Context, c *call, topic *ops.TopicInfo, changes *replicaChanges) itemStatus {
 	switch {
-	case len(changes.items) == 0 || !b.storesReplicas():
+	case len(changes.items) == 0:
 		return itemStatus{}
 	case !topic.Migration.AcceptsWrites():
 		return rejectMigrating()

@@ -8,7 +8,7 @@ import (
 
 // shareAcknowledge responds when the acknowledgements are stored.
 func (b *Broker) shareAcknowledge(ctx context.Context, c *call, r *kmsg.ShareAcknowledgeRequest) func() kmsg.Response {
-	if denied := b.admitShareConsumer(c, r.GroupID); denied.code != 0 {
+	if denied := admitShareConsumer(c, r.GroupID); denied.code != 0 {
 		return readyResponse(&kmsg.ShareAcknowledgeResponse{ErrorCode: denied.code, ErrorMessage: denied.message})
 	}
 	return c.conn.shareConnection().Acknowledge(ctx, fetchClient{broker: b, call: c}, r)

@@ -586,18 +586,3 @@ func TestDeadLetterConfigs(t *testing.T) {
 		require.Equal(t, "007 GROUP_CONFIG", anyName.configs(kmsg.ConfigResourceTypeGroupConfig, "q")[ops.ShareDeadLetterTopic])
 	})
 }
-
-type beforeDeadLetters struct{ *api.Embedded }
-
-func (beforeDeadLetters) FeatureLevel() uint64 { return ops.DeadLettersLevel - 1 }
-
-func TestDeadLettersNeedTheirLevel(t *testing.T) {
-	simtime.Run(t, func(t *testing.T) {
-		nodes := startNodes(t, 1)
-		b, addr := serveOver(t, beforeDeadLetters{nodes.leader().Embedded}, nodes.bucket)
-		l := dialLine(t, addr)
-		require.Equal(t, kerr.InvalidConfig, l.setForGroup(ops.ShareDeadLetterTopic, deadTopic))
-		require.NotContains(t, l.configs(kmsg.ConfigResourceTypeGroupConfig, "q"), ops.ShareDeadLetterTopic)
-		require.EqualValues(t, 1, b.shareVersion())
-	})
-}

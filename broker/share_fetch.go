@@ -3,13 +3,12 @@ package broker
 import (
 	"context"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // shareFetch acknowledges at once, and acquires records when the connection's earlier responses are sent.
 func (b *Broker) shareFetch(ctx context.Context, c *call, r *kmsg.ShareFetchRequest) func() kmsg.Response {
-	if denied := b.admitShareConsumer(c, r.GroupID); denied.code != 0 {
+	if denied := admitShareConsumer(c, r.GroupID); denied.code != 0 {
 		return readyResponse(&kmsg.ShareFetchResponse{ErrorCode: denied.code, ErrorMessage: denied.message})
 	}
 	first := c.conn.shares == nil
@@ -18,11 +17,8 @@ func (b *Broker) shareFetch(ctx context.Context, c *call, r *kmsg.ShareFetchRequ
 }
 
 // admitShareConsumer returns zero if a client may fetch and acknowledge for a group.
-func (b *Broker) admitShareConsumer(c *call, groupID *string) itemStatus {
-	switch {
-	case !b.servesShareGroups():
-		return itemStatus{kerr.UnsupportedVersion.Code, message(sharesNeedLevel)}
-	case groupID != nil && !c.mayGroup(*groupID):
+func admitShareConsumer(c *call, groupID *string) itemStatus {
+	if groupID != nil && !c.mayGroup(*groupID) {
 		return itemStatus{groupDenied, c.denialMessage()}
 	}
 	return itemStatus{}

@@ -9,14 +9,10 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-const sharesNeedLevel = "share groups require feature level 8; run cpnode cluster upgrade"
+// shareVersion is the level of Kafka's feature share.version. Level 2 adds dead-letter topics.
+const shareVersion = 2
 
-// servesShareGroups reports whether the plane and the cluster's feature level allow share groups.
-func (b *Broker) servesShareGroups() bool {
-	return b.planeHas.shares && b.planeHas.groupConfigs && b.groups.ServesShareType()
-}
-
-// shareSettings are a group's effective settings, by one read. It needs servesShareGroups.
+// shareSettings are a group's effective settings, by one read.
 func (b *Broker) shareSettings(ctx context.Context, id string, options ...api.Option) (share.Settings, error) {
 	found, err := b.plane.ListGroupConfigs(ctx, &ops.ListGroupConfigsRequest{GroupIDs: []string{id}}, options...)
 	if err != nil {
@@ -35,17 +31,4 @@ func (c *Config) shareSettings(config map[string]string) share.Settings {
 		ShareSettings: c.shareGroups().Settings(config),
 		DeadLetters:   deadletter.Settings{Topic: config[ops.ShareDeadLetterTopic], Copy: config[ops.ShareDeadLetterCopy] == "true"},
 	}
-}
-
-// servesDeadLetters reports whether share groups can have dead-letter topics.
-func (b *Broker) servesDeadLetters() bool {
-	return b.servesShareGroups() && b.featureLevel() >= ops.DeadLettersLevel
-}
-
-// shareVersion is the level of Kafka's feature share.version, whose second brings dead letters. It needs servesShareGroups.
-func (b *Broker) shareVersion() int16 {
-	if b.servesDeadLetters() {
-		return 2
-	}
-	return 1
 }

@@ -23,11 +23,10 @@ func (b *Broker) newHolder() *share.Holder {
 		Members: func(ctx context.Context, id string) ([]group.ShareMember, error) {
 			return b.groups.ShareMembers(ctx, id)
 		},
-		FeatureLevel: b.featureLevel,
-		Settings:     b.shareSettings,
-		Offsets:      b.shareStartOffsets,
-		Logger:       b.logger,
-		Registerer:   b.config.Registerer,
+		Settings:   b.shareSettings,
+		Offsets:    b.shareStartOffsets,
+		Logger:     b.logger,
+		Registerer: b.config.Registerer,
 
 		Failed:          b.problems.Failed,
 		DeadLetterTopic: b.findDeadLetterTopic,

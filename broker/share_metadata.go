@@ -12,7 +12,7 @@ import (
 // nameHolders replaces the leaders of the topics that a client reads in a share group by the holders of their locks. A client
 // that only looks like a member is served by those too, so at worst it crosses zones.
 func (b *Broker) nameHolders(ctx context.Context, c *call, view *cluster.View, topics []kmsg.MetadataResponseTopic) {
-	if len(view.Listed) < 2 || len(topics) == 0 || !b.servesShareGroups() || !b.sharers.Has(ctx, c.clientID) {
+	if len(view.Listed) < 2 || len(topics) == 0 || !b.sharers.Has(ctx, c.clientID) {
 		return
 	}
 	groups := b.holder.GroupsOf(ctx, b.sharePeer(c))

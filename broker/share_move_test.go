@@ -3,7 +3,6 @@ package broker
 import (
 	"context"
 	"fmt"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -247,34 +246,6 @@ func TestDrainGivesUpAJobThatOutlastsIt(t *testing.T) {
 		c.node.Drain(t.Context())
 		successor := c.worker(c.addrs[1])
 		until(t, "the job is given out again", func() bool { return successor.poll() == "0-0 x1" })
-	})
-}
-
-func TestAPartitionThatWasClaimedWithoutAPinGetsOneAfterTheUpgrade(t *testing.T) {
-	simtime.Run(t, func(t *testing.T) {
-		b, q := startQueue(t, 1)
-		require.NoError(t, b.Close())
-		plane := changedPlane{Embedded: b.embedded, level: new(atomic.Uint64)}
-		plane.level.Store(ops.SharePinLevel - 1)
-		config := brokerConfig(t)
-		config.NodeID = "upgraded"
-		w := q.worker(serveBeside(t, plane, b.bucket, config).RemoteAddr().String())
-		isPinned := func() bool {
-			rows := []ops.SharePartition{{GroupID: "q", TopicID: q.topic}}
-			found, err := q.plane.GetSharePartitions(t.Context(), &ops.GetSharePartitionsRequest{Partitions: rows, WithBrokers: true})
-			require.NoError(t, err)
-			return found.Partitions[0].Pin != ops.SharePin{}
-		}
-		w.fill(1)
-		require.Equal(t, "0-0 x1", w.fetch(1))
-		require.False(t, isPinned())
-
-		plane.level.Store(ops.SharePinLevel)
-		require.NoError(t, w.ack(0, 0, ackAccept))
-		until(t, "the partition is pinned", func() bool {
-			w.poll()
-			return isPinned()
-		})
 	})
 }
 

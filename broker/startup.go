@@ -38,8 +38,14 @@ func New(plane ControlPlane, objects objectstore.Store, config Config) (*Broker,
 		config.Logger = slog.New(slog.DiscardHandler)
 	}
 	config.Logger = loglimit.Wrap(config.Logger)
+	guard := plane.Guard()
+	if guard == nil { // a connection without a guard has all permissions
+		return nil, errors.New("broker: the control plane's Guard method returned nil")
+	}
 	b := &Broker{
 		config:      config,
+		plane:       plane,
+		guard:       guard,
 		apis:        newAPITable(),
 		logger:      config.Logger,
 		memory:      memory.NewPool(config.MemoryBytes),
@@ -53,11 +59,6 @@ func New(plane ControlPlane, objects objectstore.Store, config Config) (*Broker,
 	b.problems = traffic.NewProblems(clockwork.NewRealClock(), config.Registerer)
 	b.byTopic = traffic.NewTopics(clockwork.NewRealClock(), config.Registerer)
 	b.zones, _ = zones.Parse(config.SubnetZones, config.ListenerZones) // validated
-	b.plane, b.planeHas = adaptPlane(plane, b.logger)
-	b.guard = b.plane.Guard()
-	if b.guard == nil && config.Policy.AskBeyondLoopback {
-		return nil, errors.New("Policy: requires authentication, so the control plane must implement broker.Guarded")
-	}
 	ipLimiter, err := config.newIPLimiter()
 	if err != nil {
 		return nil, err
@@ -70,10 +71,10 @@ func New(plane ControlPlane, objects objectstore.Store, config Config) (*Broker,
 	b.reader = b.newReader(objects)
 	b.writer = b.newWriter(objects)
 	b.brokers.ShareBudget(b.writer)
-	b.topics = cluster.NewTopics(b.plane, b.planeHas.stateless, b.planeHas.topicFinder)
+	b.topics = cluster.NewTopics(b.plane, b.plane.Stateless())
 	b.sharers = cluster.NewShareClients(b.plane)
 	b.migrations = b.newMigrations()
-	b.groups = b.newCoordinator(plane)
+	b.groups = b.newCoordinator()
 	b.balancer = handover.New(b.brokers, b.groups, b.peers, b.logger)
 	b.holder = b.newHolder()
 	b.running.Go(func() { b.migrations.Run(b.ctx) })
@@ -83,9 +84,7 @@ func New(plane ControlPlane, objects objectstore.Store, config Config) (*Broker,
 			buffers.Trim()
 		}
 	})
-	if b.planeHas.quotas {
-		b.running.Go(func() { b.quotas.Follow(b.ctx, b.plane, b.logger) })
-	}
+	b.running.Go(func() { b.quotas.Follow(b.ctx, b.plane, b.logger) })
 	return b, nil
 }
 
@@ -113,10 +112,7 @@ func (b *Broker) newReader(objects objectstore.Store) *read.Reader {
 		ResponseBytes: b.config.MemoryBytes,
 		MaxFetchBytes: min(b.config.MaxFetchBytes, maxFetchBytes),
 		Limits:        b.planeLimits(),
-		Watcher:       b.planeHas.logWatcher,
-		Follower:      b.planeHas.logFollower,
-		Transactions:  b.readsTransactions,
-		Inline:        b.readsInline,
+		Logs:          b.plane.LogSource(),
 		InService:     b.brokers.InService,
 		LeaderEpoch:   b.leaderEpoch,
 		Logger:        b.config.Logger,
@@ -131,7 +127,6 @@ func (b *Broker) newWriter(objects objectstore.Store) *write.Writer {
 		InlineRateBytes:   b.config.InlineRateBytes,
 		InlineBudgetBytes: b.config.inlineBudget(),
 		Limits:            b.plane.Settings().Limits,
-		Inline:            b.inlinePlane(),
 		RowsPerSecond:     func() int64 { return b.brokers.Membership().Share(b.config.RowsPerSecond) },
 		KeyPrefix:         ObjectPrefix(b.config.ClusterID),
 		Self:              b.brokers.Self,
@@ -146,8 +141,7 @@ func (b *Broker) newMigrations() *migration.Service {
 	return migration.New(b.plane, migration.Config{
 		SourceFile:     b.config.MigrationSourceFile,
 		Network:        hostnet.Of(&b.config),
-		Supported:      b.planeHas.migration,
-		Stateless:      b.planeHas.stateless,
+		Stateless:      b.plane.Stateless(),
 		Limits:         b.planeLimits,
 		Brokers:        b.brokers,
 		Topics:         b.topics,
@@ -160,9 +154,8 @@ func (b *Broker) newMigrations() *migration.Service {
 	})
 }
 
-// newCoordinator takes the plane as the caller of New gave it, because package group is public and checks its plane itself.
-func (b *Broker) newCoordinator(plane ControlPlane) *group.Coordinator {
-	return group.New(plane, group.Config{
+func (b *Broker) newCoordinator() *group.Coordinator {
+	return group.New(b.plane, group.Config{
 		MinSessionTimeout:     b.config.MinSessionTimeout,
 		MaxSessionTimeout:     b.config.MaxSessionTimeout,
 		InitialRebalanceDelay: b.config.InitialRebalanceDelay,
@@ -170,7 +163,7 @@ func (b *Broker) newCoordinator(plane ControlPlane) *group.Coordinator {
 		Consumer:              b.config.ConsumerGroups,
 		Share:                 b.config.ShareGroups,
 		Streams:               b.config.StreamsGroups,
-		Permissions:           b.permissions(),
+		Permissions:           topicPermissions{b.guard},
 		Placement:             b.brokers,
 		Migrations:            b.migrations,
 		Logger:                b.config.Logger,

@@ -4,7 +4,6 @@ import (
 	"context"
 	"slices"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/cpnode/cpnode/ops"
@@ -23,12 +22,6 @@ func (b *Broker) streamsGroupDescribe(
 		g.ErrorCode = code
 		g.ErrorMessage = why
 		response.Groups = append(response.Groups, g)
-	}
-	if !b.servesStreamsGroups() {
-		for _, id := range r.Groups {
-			reject(id, kerr.UnsupportedVersion.Code, message(streamsNeedLevel))
-		}
-		return response
 	}
 	allowed, denied := c.splitGroups(distinct(r.Groups, identity))
 	for _, g := range b.groups.DescribeStreams(ctx, allowed) {

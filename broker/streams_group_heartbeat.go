@@ -15,11 +15,6 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-const streamsNeedLevel = "streams groups require feature level 11; run cpnode cluster upgrade"
-
-// servesStreamsGroups reports whether the plane and the cluster's feature level allow streams groups.
-func (b *Broker) servesStreamsGroups() bool { return b.groups.ServesStreamsType() }
-
 func (b *Broker) streamsGroupHeartbeat(
 	ctx context.Context, c *call, r *kmsg.StreamsGroupHeartbeatRequest,
 ) *kmsg.StreamsGroupHeartbeatResponse {

@@ -8,9 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/objectstore"
-	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/test/framework/simtime"
 )
 
@@ -81,28 +79,5 @@ func TestStreamsGroupWaitsForItsMembersAtTheSource(t *testing.T) {
 			return len(m.here.ask(streamsJoin("g", "t0")).(*kmsg.StreamsGroupHeartbeatResponse).ActiveTasks) > 0
 		})
 		m.here.requireGroupOffset(true, 3)
-	})
-}
-
-type beforeStreamsGroups struct{ *api.Embedded }
-
-func (beforeStreamsGroups) FeatureLevel() uint64 { return ops.StreamsGroupsLevel - 1 }
-
-func TestStreamsGroupsNeedTheirLevel(t *testing.T) {
-	simtime.Run(t, func(t *testing.T) {
-		nodes := startNodes(t, 1)
-		_, addr := serveOver(t, beforeStreamsGroups{nodes.leader().Embedded}, nodes.bucket)
-		l := dialLine(t, addr)
-		request := &kmsg.ApiVersionsRequest{Version: 3, ClientSoftwareName: "a", ClientSoftwareVersion: "1"}
-		versions := l.ask(request).(*kmsg.ApiVersionsResponse)
-		for _, k := range versions.ApiKeys {
-			require.NotContains(t, kmsg.NameForKey(k.ApiKey), "Streams")
-		}
-		for _, f := range versions.FinalizedFeatures {
-			require.NotEqual(t, "streams.version", f.Name)
-		}
-		require.Equal(t, kerr.UnsupportedVersion, l.errorOf(streamsJoin("g", "t0")))
-		require.Equal(t, kerr.InvalidConfig, l.setForGroup(ops.StreamsStandbyReplicas, "1"))
-		require.NotContains(t, l.configs(kmsg.ConfigResourceTypeGroupConfig, "q"), ops.StreamsStandbyReplicas)
 	})
 }

@@ -27,11 +27,6 @@ import (
 // noTransaction is a number that no transaction has.
 const noTransaction = math.MaxInt64
 
-// numbersWrites reports whether every node checks the transaction numbers of batches and offsets.
-func (b *Broker) numbersWrites() bool {
-	return b.supportsTransactions() && b.featureLevel() >= ops.TransactionNumberLevel
-}
-
 // currentTransaction is the state of a transactional ID at the arrival of a request.
 type currentTransaction struct {
 	info       ops.TransactionInfo
@@ -93,7 +88,7 @@ func (b *Broker) describeTransaction(
 ) (*currentTransaction, error) {
 	var current *currentTransaction
 	read := func(_ int, some []ops.LogRef) error {
-		response, err := send(&describeRequest{TransactionalIDs: []string{id}, Brief: b.numbersWrites(), Partitions: some})
+		response, err := send(&describeRequest{TransactionalIDs: []string{id}, Brief: true, Partitions: some})
 		if err != nil {
 			return err
 		}

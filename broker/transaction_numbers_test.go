@@ -213,14 +213,12 @@ func TestARetriedEndTxnDoesNotEndTheNextTransaction(t *testing.T) {
 	})
 }
 
-func TestBatchesAreNotNumberedBelowTheFeatureLevel(t *testing.T) {
+func TestEndTxnOnANewConnectionReadsTheNumber(t *testing.T) {
 	simtime.Run(t, func(t *testing.T) {
 		b, p := startTransactor(t, firstProtocol)
-		old := changedPlane{Embedded: b.embedded, level: new(atomic.Uint64)}
-		old.level.Store(ops.TransactionNumberLevel - 1)
-		p.on(b.beside(t, old, objectstore.NewMemory(nil), 0)).write(0)
-		require.Zero(t, b.planeCalls(t)["describe-transactions OK"])
-		require.NoError(t, b.beside(t, old, objectstore.NewMemory(nil), 0).errorOf(p.endRequest(true)))
-		require.Equal(t, 1, b.planeCalls(t)["describe-transactions OK"], "EndTxn on a new connection reads the number")
+		p.write(0)
+		before := b.planeCalls(t)["describe-transactions OK"]
+		require.NoError(t, b.beside(t, b.embedded, objectstore.NewMemory(nil), 0).errorOf(p.endRequest(true)))
+		require.Equal(t, before+1, b.planeCalls(t)["describe-transactions OK"])
 	})
 }

@@ -2,7 +2,6 @@ package broker
 
 import (
 	"context"
-	"fmt"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -17,32 +16,13 @@ import (
 // A broker keeps no transaction state: every broker in service accepts the requests of any transactional ID, and the
 // control plane decides.
 
-// supportsTransactions reports whether every node understands requests about transactions.
-func (b *Broker) supportsTransactions() bool {
-	return b.planeHas.transactions && b.featureLevel() >= ops.TransactionsLevel
-}
-
-// refusesTransactions reports whether transactions are known to be unsupported. A broker that is not in service
-// cannot tell, because its node may lag; and clients treat the refusal as fatal.
-func (b *Broker) refusesTransactions() bool {
-	return !b.planeHas.transactions || (!b.supportsTransactions() && b.brokers.InService())
-}
-
 // admitTransaction is 0 if the request for a transactional ID may go to the control plane.
 func (b *Broker) admitTransaction(c *call, id string) int16 {
 	switch {
-	case b.refusesTransactions():
-		b.produceErrors.Say("transactions", func() {
-			b.logger.Warn("kafka: transactions are not supported below feature level 7; run cpnode cluster upgrade",
-				"transactional_id", fmt.Sprintf("%.200s", id))
-		})
-		return transactionDenied
 	case !c.mayTransaction(id):
 		return transactionDenied
 	case !ops.ValidTransactionalID(id):
 		return kerr.InvalidRequest.Code
-	case !b.supportsTransactions():
-		return kerr.CoordinatorNotAvailable.Code
 	case b.keepsTransactions(c):
 	case !b.brokers.InService() && c.Key() != int16(kmsg.EndTxn): // a broker that is leaving can still end a transaction
 		return kerr.CoordinatorNotAvailable.Code

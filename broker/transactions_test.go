@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -288,66 +287,26 @@ func TestListTransactionsFilters(t *testing.T) {
 	})
 }
 
-// changedPlane is a control plane at another feature level, or read-only.
-type changedPlane struct {
-	*api.Embedded
-	level    *atomic.Uint64
-	readOnly error
+// readOnlyPlane is the control plane of a read-only cluster.
+type readOnlyPlane struct{ ControlPlane }
+
+func (readOnlyPlane) ReadOnly() error {
+	return ops.Errorf(ops.ClusterReadOnly, "it was restored without a claim")
 }
 
-func (p changedPlane) FeatureLevel() uint64 { return p.level.Load() }
-func (p changedPlane) ReadOnly() error      { return p.readOnly }
-
-func TestTransactionsNeedTheirFeatureLevelAndPlane(t *testing.T) {
+func TestAPIVersionsReportsTheVersionOfTransactions(t *testing.T) {
 	simtime.Run(t, func(t *testing.T) {
-		b, p := startTransactor(t, secondProtocol)
-		versions := func(l line) (endTxn bool, features map[string]int16) {
-			request := &kmsg.ApiVersionsRequest{Version: 3, ClientSoftwareName: "a", ClientSoftwareVersion: "1"}
-			a := l.ask(request).(*kmsg.ApiVersionsResponse)
-			features = map[string]int16{}
-			for _, f := range a.FinalizedFeatures {
-				features[f.Name] = f.MaxVersionLevel
-			}
-			for _, k := range a.ApiKeys {
-				endTxn = endTxn || k.ApiKey == int16(kmsg.EndTxn)
-			}
-			return endTxn, features
-		}
-		old := changedPlane{Embedded: b.embedded, level: new(atomic.Uint64)}
-		old.level.Store(ops.TransactionsLevel - 1)
-		lines := []line{
-			b.beside(t, old, objectstore.NewMemory(nil), 0), b.beside(t, struct{ ControlPlane }{b.embedded}, objectstore.NewMemory(nil), 0),
-		}
-		for _, l := range lines {
-			endTxn, features := versions(l)
-			require.False(t, endTxn)
-			require.NotContains(t, features, transactionFeature)
-			for _, r := range []kmsg.Request{
-				&kmsg.FindCoordinatorRequest{Version: 3, CoordinatorType: 1, CoordinatorKey: "app"},
-				initRequest("app"),
-				p.batchRequest(0, transactionalBit), p.batchRequest(0, 0), p.addRequest(0),
-				p.addGroupRequest(), p.offsetRequest(1), p.endRequest(true),
-			} {
-				require.Equal(t, kerr.TransactionalIDAuthorizationFailed, l.errorOf(r), "%T", r)
-			}
-			older := p.batchRequest(0, transactionalBit)
-			older.Version = firstProtocol.produce
-			require.Equal(t, kerr.TransactionalIDAuthorizationFailed, l.errorOf(older))
-		}
-		old.level.Store(ops.TransactionsLevel)
-		endTxn, features := versions(lines[0])
-		require.True(t, endTxn)
-		require.EqualValues(t, 2, features[transactionFeature])
-		p.on(lines[0]).write(0)
+		request := &kmsg.ApiVersionsRequest{Version: 3, ClientSoftwareName: "a", ClientSoftwareVersion: "1"}
+		versions := dialLine(t, startCounted(t).addr).ask(request).(*kmsg.ApiVersionsResponse)
+		require.Contains(t, versions.FinalizedFeatures,
+			kmsg.ApiVersionsResponseFinalizedFeature{Name: transactionFeature, MinVersionLevel: 2, MaxVersionLevel: 2})
 	})
 }
 
 func TestAReadOnlyClusterOpensNoTransaction(t *testing.T) {
 	simtime.Run(t, func(t *testing.T) {
 		b, p := startTransactor(t, secondProtocol)
-		plane := changedPlane{b.embedded, new(atomic.Uint64), ops.Errorf(ops.ClusterReadOnly, "it was restored without a claim")}
-		plane.level.Store(ops.TransactionsLevel)
-		l := b.beside(t, plane, objectstore.NewMemory(nil), 0)
+		l := b.beside(t, readOnlyPlane{b.embedded}, objectstore.NewMemory(nil), 0)
 		for _, r := range []kmsg.Request{p.batchRequest(0, transactionalBit), p.addRequest(0), p.addGroupRequest(), p.offsetRequest(1)} {
 			require.Equal(t, kerr.PolicyViolation, l.errorOf(r), "%T", r)
 		}

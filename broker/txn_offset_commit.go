@@ -94,7 +94,7 @@ func (b *Broker) commitInTransaction(ctx context.Context, c *call, commit group.
 		rejection = kerr.PolicyViolation
 	case len(commit.Offsets) > ops.MaxTransactionOffsets:
 		rejection = kerr.InvalidCommitOffsetSize
-	case t.AddsGroup || !b.numbersWrites():
+	case t.AddsGroup:
 		return b.commitOffsets(ctx, commit)
 	default:
 		code, each := b.commitNumbered(ctx, c, commit)

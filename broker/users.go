@@ -19,11 +19,10 @@ type credentialInfo = kmsg.DescribeUserSCRAMCredentialsResponseResultCredentialI
 
 // credentials are those of all users who have a password.
 func (b *Broker) credentials(ctx context.Context, c *call) (map[string][]credentialInfo, itemStatus) {
-	accounts, rejection := b.accounts(c)
-	if accounts == nil {
+	if rejection := admitAccountRequest(c); rejection.code != 0 {
 		return nil, rejection
 	}
-	listed, err := accounts.ListUsers(ctx, &ops.ListUsersRequest{})
+	listed, err := b.plane.ListUsers(ctx, &ops.ListUsersRequest{})
 	if err != nil {
 		return nil, planeErrorStatus(err)
 	}
@@ -74,14 +73,14 @@ func (b *Broker) describeUsers(
 func (b *Broker) alterUsers(
 	ctx context.Context, c *call, r *kmsg.AlterUserSCRAMCredentialsRequest,
 ) *kmsg.AlterUserSCRAMCredentialsResponse {
-	accounts, rejection := b.accounts(c)
+	rejection := admitAccountRequest(c)
 	response := kmsg.NewPtrAlterUserSCRAMCredentialsResponse()
 	changes := changesOf(r)
 	for _, name := range slices.Sorted(maps.Keys(changes)) {
 		u := changes[name]
 		v := cmp.Or(rejection, u.wrong, validationStatus(&u.request, kerr.UnacceptableCredential))
 		if v.code == 0 {
-			v = b.accessChangeStatus(accounts.PutUser(ctx, &u.request))
+			v = b.accessChangeStatus(b.plane.PutUser(ctx, &u.request))
 			c.audit(v.code, "USER", name, "user %q, set %v, remove %v", name, u.set, u.request.DropMechanisms)
 		}
 		response.Results = append(response.Results,

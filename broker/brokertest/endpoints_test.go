@@ -1,11 +1,9 @@
 package brokertest_test
 
 import (
-	"context"
 	"crypto/tls"
 	"fmt"
 	"net"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -18,25 +16,9 @@ import (
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/broker"
 	"github.com/cpnode/cpnode/objectstore"
-	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode"
 	"github.com/cpnode/cpnode/test/framework/certs"
 )
-
-// upgradedLater is a node that keeps no TLS addresses at first.
-type upgradedLater struct {
-	*api.Embedded
-	upgraded atomic.Bool
-}
-
-func (p *upgradedLater) RegisterNodeBroker(
-	ctx context.Context, r *ops.RegisterNodeBrokerRequest, opts ...api.Option,
-) (*ops.RegisterNodeBrokerResponse, error) {
-	if r.TLSEndpoint != "" && !p.upgraded.Load() {
-		return nil, ops.Errorf(ops.UnsupportedFeatureLevel, "not yet")
-	}
-	return p.Embedded.RegisterNodeBroker(ctx, r, opts...)
-}
 
 // serveListeners runs a broker with a TLS listener, and a plain one if asked.
 func serveListeners(t *testing.T, plane broker.ControlPlane, node string, keys *tls.Config, withPlain bool) (plain, secure string) {
@@ -99,16 +81,14 @@ func TestClientsAreToldOfTheirOwnListeners(t *testing.T) {
 	node, err := raftnode.Open(config)
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, node.Close()) })
-	plane := &upgradedLater{Embedded: api.NewEmbedded(node, api.EmbeddedConfig{})}
+	plane := api.NewEmbedded(node, api.EmbeddedConfig{})
 	keys := certs.New(t).Issue(t.TempDir()).Client(t)
 	plainA, secureA := serveListeners(t, plane, "a", keys, true)
 	plainB, secureB := serveListeners(t, plane, "b", keys, true)
 	_, secureC := serveListeners(t, plane, "c", keys, false)
 
 	awaitTold(t, nil, "plain", plainA, plainB)
-	awaitTold(t, keys, "early", secureA)
-	plane.upgraded.Store(true)
-	awaitTold(t, keys, "late", secureA, secureB, secureC)
+	awaitTold(t, keys, "secure", secureA, secureB, secureC)
 	awaitTold(t, keys, "plain", secureC, secureA, secureB)
 	awaitTold(t, nil, "plain", plainB, plainA)
 }

@@ -175,10 +175,8 @@ func (g *group) commit(w *commit) {
 	}
 	var p *commitPart
 	var parts []*commitPart
-	// From this feature level on, the control plane accepts negative offsets.
-	negative := t.featureLevel() >= ops.KafkaLevel
 	for i, o := range w.Offsets {
-		if w.each[i] = checkOffset(&o, negative); w.each[i] != 0 {
+		if w.each[i] = checkOffset(&o); w.each[i] != 0 {
 			continue
 		}
 		if p == nil || p.bytes > maxPartBytes || len(p.indexes) >= min(t.limits.Items, t.limits.AnswerRows) {
@@ -219,14 +217,14 @@ func (g *group) lastCommit(member string) *time.Time {
 }
 
 // checkOffset normalizes an offset for the control plane, or returns an error code if the offset is invalid. The offset will share a
-// request with the commits of other groups, and must not make the shared request fail. negative allows negative offsets.
-func checkOffset(o *ops.CommittedOffset, negative bool) int16 {
+// request with the commits of other groups, and must not make the shared request fail.
+func checkOffset(o *ops.CommittedOffset) int16 {
 	o.Metadata = validText(o.Metadata)
 	o.LeaderEpoch = max(o.LeaderEpoch, -1)
 	switch {
 	case len(o.Metadata) > maxMetadata:
 		return kerr.OffsetMetadataTooLarge.Code
-	case (o.Offset < 0 && !negative) || o.Partition < 0:
+	case o.Partition < 0:
 		return kerr.InvalidRequest.Code
 	}
 	return 0

@@ -34,9 +34,6 @@ type heartbeatResult struct {
 func (c *Coordinator) ConsumerHeartbeat(
 	ctx context.Context, client Client, who Viewer, r *kmsg.ConsumerGroupHeartbeatRequest,
 ) *kmsg.ConsumerGroupHeartbeatResponse {
-	if !c.ServesConsumerType() {
-		return heartbeatError(kerr.UnsupportedVersion.Code, "group.protocol=consumer requires feature level 7; run cpnode cluster upgrade")
-	}
 	b, rejection := newHeartbeatRequest(ctx, client, who, r)
 	if rejection != nil {
 		return rejection

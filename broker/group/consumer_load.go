@@ -12,12 +12,9 @@ type loadedMember struct {
 // readMembers reads and decodes a group's member rows. A row that cannot be decoded is returned as corrupt. If a delayed write of an
 // earlier coordinator changes the rows meanwhile, the group's next write fails.
 func (t *term) readMembers(g *group) (members []loadedMember, err error) {
-	if t.consumerPlane == nil {
-		return nil, nil
-	}
 	patterns := map[string]*pattern{}
 	for request := (&ops.ListGroupMembersRequest{GroupID: g.id}); ; {
-		page, err := t.consumerPlane.ListGroupMembers(t.ctx, request)
+		page, err := t.plane.ListGroupMembers(t.ctx, request)
 		if err != nil {
 			return nil, err
 		}

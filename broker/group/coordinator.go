@@ -27,14 +27,16 @@ type Plane interface {
 	CommitOffsets(context.Context, *ops.CommitOffsetsRequest, ...api.Option) (*ops.CommitOffsetsResponse, error)
 	GetOffsets(context.Context, *ops.GetOffsetsRequest, ...api.Option) (*ops.GetOffsetsResponse, error)
 	DeleteOffsets(context.Context, *ops.DeleteOffsetsRequest, ...api.Option) (*ops.DeleteOffsetsResponse, error)
-}
-
-// ConsumerPlane holds the additional methods that a Plane needs to support the consumer protocol (KIP-848).
-type ConsumerPlane interface {
 	ListGroupMembers(context.Context, *ops.ListGroupMembersRequest, ...api.Option) (*ops.ListGroupMembersResponse, error)
 	ListGroupConfigs(context.Context, *ops.ListGroupConfigsRequest, ...api.Option) (*ops.ListGroupConfigsResponse, error)
 	ListTopics(context.Context, *ops.ListTopicsRequest, ...api.Option) (*ops.ListTopicsResponse, error)
 	DescribeTopic(context.Context, *ops.DescribeTopicRequest, ...api.Option) (*ops.DescribeTopicResponse, error)
+	AlterSharePartitions(context.Context, *ops.AlterSharePartitionsRequest, ...api.Option) (*ops.AlterSharePartitionsResponse, error)
+	ListSharePartitions(context.Context, *ops.ListSharePartitionsRequest, ...api.Option) (*ops.ListSharePartitionsResponse, error)
+	// Settings returns the settings of the nodes, among them the limits of a request.
+	Settings() ops.Settings
+	// LeaderEpoch returns the leader epoch of all partitions, which a restore raises.
+	LeaderEpoch() int32
 }
 
 // Config configures a Coordinator. Start from DefaultConfig.
@@ -87,11 +89,11 @@ func (c *Config) Validate() error {
 
 // Coordinator coordinates the groups of one broker.
 type Coordinator struct {
-	plane          Plane
-	*optionalParts // a pointer, so that the type stays comparable
-	config         Config
-	metrics        *metrics
-	catalog        *catalog.Catalog // nil without a consumerPlane
+	plane   Plane
+	limits  ops.Limits
+	config  Config
+	metrics *metrics
+	catalog *catalog.Catalog
 	// commitLinger is how long offset commits are batched.
 	commitLinger time.Duration
 
@@ -144,17 +146,10 @@ func New(plane Plane, config Config) *Coordinator {
 	config.Consumer = cmp.Or(config.Consumer, DefaultConsumerConfig())
 	config.Share = cmp.Or(config.Share, DefaultShareConfig())
 	config.Streams = cmp.Or(config.Streams, DefaultStreamsConfig())
-	c := &Coordinator{plane: plane, config: config, optionalParts: optionalPartsOf(plane), commitLinger: commitLinger}
+	c := &Coordinator{plane: plane, config: config, catalog: catalog.New(plane), commitLinger: commitLinger}
+	c.limits = cmp.Or(plane.Settings().Limits, ops.DefaultLimits())
 	c.metrics = newMetrics(c, config.Registerer)
-	if c.consumerPlane != nil {
-		c.catalog = catalog.New(c.consumerPlane)
-	}
 	return c
-}
-
-// ServesConsumerType reports whether groups may use the consumer protocol.
-func (c *Coordinator) ServesConsumerType() bool {
-	return c.consumerPlane != nil && c.featureLevel() >= ops.ConsumerGroupsLevel
 }
 
 // Serve tells the coordinator that this broker is registered under the given broker epoch. From then on, the coordinator serves the groups
@@ -344,3 +339,6 @@ func await[R any](ctx context.Context, reply <-chan R, errorResponse func(code i
 		return errorResponse(kerr.CoordinatorNotAvailable.Code)
 	}
 }
+
+// clusterEpoch returns the leader epoch of all partitions.
+func (c *Coordinator) clusterEpoch() int32 { return c.plane.LeaderEpoch() }

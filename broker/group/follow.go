@@ -21,9 +21,7 @@ const (
 
 // Apply processes an event from the control plane's watch, which notifies the coordinator of topic changes.
 func (c *Coordinator) Apply(e *ops.WatchEvent) {
-	if c.catalog != nil {
-		c.catalog.Apply(e)
-	}
+	c.catalog.Apply(e)
 }
 
 // follow registers a group for changes of topics, permissions and configs, for as long as the group has the consumer type.
@@ -131,7 +129,7 @@ func (t *term) readConfigs() error {
 	}
 	t.mu.Unlock()
 	_, err := split.Each(ids, min(listPageSize, t.limits.Items), func(_ int, batch []string) error {
-		found, err := t.consumerPlane.ListGroupConfigs(t.ctx, &ops.ListGroupConfigsRequest{GroupIDs: batch}, api.Stale())
+		found, err := t.plane.ListGroupConfigs(t.ctx, &ops.ListGroupConfigsRequest{GroupIDs: batch}, api.Stale())
 		if err == nil {
 			t.setConfigs(batch, found.Groups)
 		}

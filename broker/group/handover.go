@@ -24,10 +24,10 @@ const handOverBatchSize, handOverPause = 8, 250 * time.Millisecond
 
 // HandOver transfers each group of this broker to the broker that successorOf returns for the group, if any. Groups move in small batches
 // with pauses, because all members of a moved group look up their coordinator at the same time. A group that cannot move without a
-// rebalance stays until a later call. Below ops.GroupHandoverLevel, no group moves. Errors come from the control plane.
+// rebalance stays until a later call. Errors come from the control plane.
 func (c *Coordinator) HandOver(ctx context.Context, successorOf func(group string) (Successor, bool)) error {
 	t := c.current()
-	if t == nil || c.featureLevel() < ops.GroupHandoverLevel {
+	if t == nil {
 		return nil
 	}
 	err := c.eachPage(ctx, func(page []ops.GroupInfo) error {

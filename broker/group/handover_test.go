@@ -38,13 +38,6 @@ func TestHandOverWaitsForARebalance(t *testing.T) {
 	require.Equal(t, kerr.NotCoordinator, a.beat())
 }
 
-func TestHandOverNeedsItsFeatureLevel(t *testing.T) {
-	h, a, _ := pair(t)
-	h.plane.level = ops.GroupHandoverLevel - 1
-	h.requireHandedTo(1)
-	require.NoError(t, a.beat())
-}
-
 // A claim without an outcome may still arrive. The claim must not take a group that the old coordinator serves again.
 func TestLateHandOverChangesNothing(t *testing.T) {
 	h, a, _ := pair(t)

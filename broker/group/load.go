@@ -125,10 +125,9 @@ func (t *term) notLoaded(groups []*group, err error) {
 }
 
 // resume restores a group from its stored state, and serves the parked requests. The group is dropped instead if the row does not name this
-// broker as the coordinator, or if the control plane does not support the group's type.
+// broker as the coordinator.
 func (g *group) resume(d *ops.DescribedGroup, members []loadedMember) {
-	if d.Error != ops.None || !g.term.isCoordinator(d.BrokerID, d.BrokerEpoch) ||
-		(d.Type != "" && g.term.catalog == nil) || (d.Type == ops.ShareGroupType && g.term.sharePlane == nil) {
+	if d.Error != ops.None || !g.term.isCoordinator(d.BrokerID, d.BrokerEpoch) {
 		g.drop(kerr.NotCoordinator.Code)
 		return
 	}

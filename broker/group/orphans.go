@@ -6,7 +6,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/cpnode/cpnode/broker/internal/split"
-	"github.com/cpnode/cpnode/ops"
 )
 
 // An orphan is a group whose coordinator is gone. Like a group without a row, an orphan belongs to the broker that Placement selects. The
@@ -17,8 +16,8 @@ import (
 // are dropped. A claim has no effect while the other coordinator is alive.
 func (t *term) claimOrphans(groups []*group) {
 	groups = t.keepPlaced(groups)
-	// With ifExists, the claim does not recreate a group that has been deleted meanwhile. Lower feature levels do not support the flag.
-	ifExists := t.featureLevel() >= ops.GroupLifetimeLevel
+	// With ifExists, the claim does not recreate a group that has been deleted meanwhile.
+	const ifExists = true
 	done, err := split.Each(groups, t.limits.Items, func(_ int, batch []*group) error { return t.claim(batch, ifExists) })
 	if err != nil {
 		t.notLoaded(groups[done:], fmt.Errorf("take them over: %w", err))

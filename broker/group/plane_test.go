@@ -12,7 +12,8 @@ import (
 
 // plane keeps groups as the control plane does, in memory. The test may delay or fail each call.
 type plane struct {
-	t testing.TB
+	Plane // nil: classic groups do not call the other methods
+	t     testing.TB
 
 	mu     sync.Mutex
 	epochs int64
@@ -22,7 +23,6 @@ type plane struct {
 	before   func(request any) (err error, done bool)
 	puts     []*ops.PutGroupRequest
 	sent     []*ops.CommitOffsetsRequest
-	level    uint64
 	restores atomic.Int32
 }
 
@@ -39,10 +39,9 @@ type committed struct {
 }
 
 func newPlane(t testing.TB) *plane {
-	return &plane{t: t, rows: map[string]*row{}, level: ops.FeatureLevel}
+	return &plane{t: t, rows: map[string]*row{}}
 }
 
-func (p *plane) FeatureLevel() uint64   { return p.level }
 func (p *plane) LeaderEpoch() int32     { return p.restores.Load() }
 func (p *plane) Settings() ops.Settings { return ops.DefaultSettings() }
 

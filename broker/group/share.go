@@ -6,23 +6,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/ops"
 )
 
 // A share group (KIP-932) is a consumer-type group whose partitions have no owners, so a member gets the target assignment immediately.
 // Records are acquired and acknowledged outside this package, on the broker that holds each share partition.
-
-// SharePlane holds the additional methods that a ConsumerPlane needs to support share groups.
-type SharePlane interface {
-	AlterSharePartitions(context.Context, *ops.AlterSharePartitionsRequest, ...api.Option) (*ops.AlterSharePartitionsResponse, error)
-	ListSharePartitions(context.Context, *ops.ListSharePartitionsRequest, ...api.Option) (*ops.ListSharePartitionsResponse, error)
-}
-
-// ServesShareType reports whether share groups are available.
-func (c *Coordinator) ServesShareType() bool {
-	return c.ServesConsumerType() && c.sharePlane != nil && c.featureLevel() >= ops.ShareGroupsLevel
-}
 
 func (g *group) isShare() bool { return g.consumer != nil && g.consumer.share }
 
@@ -101,9 +89,6 @@ func (c *Coordinator) ShareHeartbeatAs(
 // shareHeartbeat handles a ShareGroupHeartbeat like a consumer's heartbeat, and returns a consumer's response. A join creates the share
 // group if necessary, and may wait for the member's first target.
 func (c *Coordinator) shareHeartbeat(ctx context.Context, client Client, who Viewer, r *kmsg.ShareGroupHeartbeatRequest) *consumerResponse {
-	if !c.ServesShareType() {
-		return heartbeatError(kerr.UnsupportedVersion.Code, "share groups require feature level 8; run cpnode cluster upgrade")
-	}
 	b, rejection := newShareHeartbeatRequest(ctx, client, r)
 	if rejection != nil {
 		return rejection

@@ -48,10 +48,10 @@ func asShareMember(m *kmsg.ConsumerGroupDescribeResponseGroupMember) kmsg.ShareG
 }
 
 // ShareOffsets returns the partitions of a share group, sorted by topic id and number. The result is empty for any other group. Any broker
-// for which ServesShareType is true may call ShareOffsets. Errors come from the control plane.
+// may call ShareOffsets. Errors come from the control plane.
 func (c *Coordinator) ShareOffsets(ctx context.Context, id string) (all []ops.ShareOffset, err error) {
 	for request := (&ops.ListSharePartitionsRequest{GroupID: id, Limit: int64(min(listPageSize, c.limits.Items))}); ; {
-		page, err := c.sharePlane.ListSharePartitions(ctx, request)
+		page, err := c.plane.ListSharePartitions(ctx, request)
 		if err != nil {
 			return nil, err
 		}

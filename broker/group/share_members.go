@@ -19,11 +19,11 @@ type ShareMember struct {
 }
 
 // ShareMembers returns the stored members of a share group, using stale reads. The broker that holds a share partition need not be the
-// group's coordinator, and learns of the members this way. Any broker for which ServesShareType is true may call ShareMembers.
+// group's coordinator, and learns of the members this way. Any broker may call ShareMembers.
 func (c *Coordinator) ShareMembers(ctx context.Context, id string) ([]ShareMember, error) {
 	var members []ShareMember
 	for request := (&ops.ListGroupMembersRequest{GroupID: id}); ; {
-		page, err := c.consumerPlane.ListGroupMembers(ctx, request, api.Stale())
+		page, err := c.plane.ListGroupMembers(ctx, request, api.Stale())
 		if err != nil {
 			return nil, err
 		}

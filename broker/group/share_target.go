@@ -80,7 +80,7 @@ func (c *Coordinator) alterShares(
 ) (codes []ops.Code, err error) {
 	_, err = split.Each(partitions, c.limits.Items, func(_ int, batch []ops.AlterSharePartition) error {
 		request := &ops.AlterSharePartitionsRequest{GroupID: id, GroupEpoch: epoch, Action: action, Partitions: batch}
-		reply, err := c.sharePlane.AlterSharePartitions(ctx, request)
+		reply, err := c.plane.AlterSharePartitions(ctx, request)
 		if err == nil {
 			codes = append(codes, reply.Errors...)
 		}

@@ -6,8 +6,6 @@ import (
 	"slices"
 
 	"github.com/klauspost/compress/zstd"
-
-	"github.com/cpnode/cpnode/ops"
 )
 
 // Memory limits for members, their metadata and their assignments.
@@ -34,10 +32,8 @@ func (c *Coordinator) pack(s *storedGroup) (state []byte, whole bool) {
 	if state = s.encode(); len(state) <= c.maxStateBytes() {
 		return state, true
 	}
-	if c.featureLevel() >= ops.KafkaLevel { // every possible next coordinator can read a compressed state
-		if state = compress(state); len(state) <= c.maxStateBytes() {
-			return state, true
-		}
+	if state = compress(state); len(state) <= c.maxStateBytes() {
+		return state, true
 	}
 	return s.outline().encode(), false
 }

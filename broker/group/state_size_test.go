@@ -14,9 +14,8 @@ import (
 )
 
 // largePair is a stable group whose members say more than a log entry holds.
-func largePair(t *testing.T, level uint64, metadata string) (h *cluster, a, b *consumer) {
+func largePair(t *testing.T, metadata string) (h *cluster, a, b *consumer) {
 	h = newCluster(t)
-	h.plane.level = level
 	a, b = h.consumer(), h.static("b")
 	a.metadata, b.metadata = metadata, metadata
 	h.gatherMore(a, b)
@@ -31,7 +30,7 @@ func TestLargeGroupIsStoredCompressed(t *testing.T) {
 	for i := range 50_000 {
 		fmt.Fprintf(&topics, "company.domain.events.topic-%d", i)
 	}
-	next, _, b := largePair(t, ops.KafkaLevel, topics.String())
+	next, _, b := largePair(t, topics.String())
 	b = next.as(b)
 	require.NoError(t, b.beat(), "no rebalance")
 	b.synced(b.sync())
@@ -41,20 +40,18 @@ func TestLargeGroupIsStoredCompressed(t *testing.T) {
 func TestGroupThatDoesNotFitRebalancesWithTheNextCoordinator(t *testing.T) {
 	noise := make([]byte, 2<<20)
 	_, _ = rand.Read(noise)
-	for level, metadata := range map[uint64]string{ops.KafkaLevel: string(noise), ops.KafkaLevel - 1: strings.Repeat("m", 2<<20)} {
-		next, a, b := largePair(t, level, metadata)
-		a, b = next.as(a), next.as(b)
-		require.Equal(t, kerr.RebalanceInProgress, a.beat())
-		joins := a.join()
-		next.waitJoined(1)
-		for range rebalance / time.Second { // the static member lives, and does not join
-			require.Equal(t, kerr.RebalanceInProgress, b.beat())
-			next.advance(time.Second)
-		}
-		a.joined(joins)
-		require.Len(t, a.members, 1, "the leader is not given a member without metadata")
-		require.Len(t, a.members[0].ProtocolMetadata, len(metadata))
+	next, a, b := largePair(t, string(noise))
+	a, b = next.as(a), next.as(b)
+	require.Equal(t, kerr.RebalanceInProgress, a.beat())
+	joins := a.join()
+	next.waitJoined(1)
+	for range rebalance / time.Second { // the static member lives, and does not join
+		require.Equal(t, kerr.RebalanceInProgress, b.beat())
+		next.advance(time.Second)
 	}
+	a.joined(joins)
+	require.Len(t, a.members, 1, "the leader is not given a member without metadata")
+	require.Len(t, a.members[0].ProtocolMetadata, len(noise))
 }
 
 func TestMemoryOfAllGroupsIsBounded(t *testing.T) {
@@ -78,11 +75,8 @@ func TestRepeatedProtocolCountsOnce(t *testing.T) {
 	require.Equal(t, "range", look(h, func(g *group) string { return g.protocol }))
 }
 
-func TestNegativeOffsetNeedsItsFeatureLevel(t *testing.T) {
+func TestNegativeOffsetIsCommitted(t *testing.T) {
 	h, a, _ := pair(t)
 	require.NoError(t, a.commit(-2)())
 	require.EqualValues(t, -2, h.plane.offset("g", 0))
-	h.plane.level = ops.KafkaLevel - 1
-	require.Equal(t, kerr.InvalidRequest, a.commit(-1)())
-	require.Len(t, h.plane.sent, 1, "it would fail the commits of other groups")
 }

@@ -41,11 +41,6 @@ type streamsState struct {
 	shutdownBy string
 }
 
-// ServesStreamsType reports whether streams groups are available.
-func (c *Coordinator) ServesStreamsType() bool {
-	return c.ServesConsumerType() && c.featureLevel() >= ops.StreamsGroupsLevel
-}
-
 func (g *group) isStreams() bool { return g.consumer != nil && g.consumer.streams != nil }
 
 // useStreamsType converts a group without members to a streams group.

@@ -36,10 +36,6 @@ func (c *Coordinator) StreamsHeartbeat(
 
 // streamsHeartbeat validates a StreamsGroupHeartbeat, and passes the request to the group. A join may wait for the member's first target.
 func (c *Coordinator) streamsHeartbeat(ctx context.Context, client Client, r *kmsg.StreamsGroupHeartbeatRequest) heartbeatResult {
-	if !c.ServesStreamsType() {
-		const message = "group.protocol=streams requires feature level 11; run cpnode cluster upgrade"
-		return heartbeatResult{response: heartbeatError(kerr.UnsupportedVersion.Code, message)}
-	}
 	b, rejection := c.newStreamsHeartbeatRequest(ctx, client, r)
 	if rejection != nil {
 		return heartbeatResult{response: rejection}

@@ -10,14 +10,11 @@ import (
 )
 
 // tracedPlane is the wrapper that docs/embedding.md shows.
-type tracedPlane struct{ *api.Embedded }
+type tracedPlane struct{ broker.ControlPlane }
 
 func (p tracedPlane) CommitFile(ctx context.Context, r *ops.CommitFileRequest, opts ...api.Option) (*ops.CommitFileResponse, error) {
 	defer trace.StartRegion(ctx, "commit-file").End()
-	return p.Embedded.CommitFile(ctx, r, opts...)
+	return p.ControlPlane.CommitFile(ctx, r, opts...)
 }
 
-var (
-	_ broker.ControlPlane     = tracedPlane{}
-	_ broker.TransactionPlane = tracedPlane{}
-)
+var _ broker.ControlPlane = tracedPlane{}

@@ -15,9 +15,6 @@ type Broker struct {
 	ID    int32
 	Epoch int64 // of its registration; -1 if it is not registered
 	Rack  string
-	// CreatesGroups says that it stores a group when a client first joins it or commits to it. Brokers of release 0.3.0
-	// and earlier serve only the groups that FindCoordinator has stored for them.
-	CreatesGroups bool
 	// PeerAddr is where other brokers reach it, and PeerKey authenticates it to them. PeerAddr is empty if it accepts no links.
 	PeerAddr, PeerKey string
 	// Listeners has the advertised address of each listener by its name. It is never changed.

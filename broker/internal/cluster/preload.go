@@ -9,13 +9,6 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// TopicFinder looks up many topics in one call, from ops.FindTopicsLevel on.
-type TopicFinder interface {
-	FindTopics(context.Context, *ops.FindTopicsRequest, ...api.Option) (*ops.FindTopicsResponse, error)
-	FeatureLevel() uint64
-	Settings() ops.Settings
-}
-
 // TopicNamer lists the topics that a request names, each by its name or else by its id.
 type TopicNamer interface {
 	EachTopic(func(name string, id store.TopicID))
@@ -26,9 +19,6 @@ type TopicNamer interface {
 func (l *Lookup) preload(ctx context.Context, c *Topics) {
 	request := l.Request
 	l.Request = nil // once is enough
-	if c.finder == nil || c.finder.FeatureLevel() < ops.FindTopicsLevel {
-		return
-	}
 	var missing []topicRef
 	listed := map[topicRef]bool{}
 	request.EachTopic(func(name string, id store.TopicID) {
@@ -40,7 +30,7 @@ func (l *Lookup) preload(ctx context.Context, c *Topics) {
 	if len(missing) < 2 {
 		return
 	}
-	for some := range slices.Chunk(missing, max(c.finder.Settings().Limits.Items, 1)) {
+	for some := range slices.Chunk(missing, max(c.plane.Settings().Limits.Items, 1)) {
 		if l.loadAll(ctx, c, some) != nil {
 			return
 		}
@@ -80,7 +70,7 @@ func (c *Topics) findAll(ctx context.Context, refs []topicRef, options ...api.Op
 		}
 	}
 	var read api.Info
-	response, err := c.finder.FindTopics(ctx, request, append(options, api.Observe(&read))...)
+	response, err := c.plane.FindTopics(ctx, request, append(options, api.Observe(&read))...)
 	if err != nil {
 		return nil, err
 	}

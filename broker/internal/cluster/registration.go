@@ -27,17 +27,15 @@ func (r *Registry) run(ctx context.Context) {
 	for ctx.Err() == nil {
 		// Only at first: otherwise two brokers with the same name and address would evict each other for ever.
 		request.Restarted = r.config.Transient && !r.registeredBefore
-		response, pending, err := r.register(ctx, request)
+		response, err := r.plane.RegisterNodeBroker(ctx, request)
 		switch {
 		case err == nil && response.Error == ops.None:
 			logged = ""
 			r.registeredBefore = true
 			self := newBroker(response.BrokerID, response.BrokerEpoch, r.incarnation, request.Rack, request.Endpoints, request.TLSEndpoint)
-			r.heartbeat(ctx, self, pending)
+			r.heartbeat(ctx, self)
 			sleep.For(ctx, retryInterval)
 			continue
-		case errors.Is(err, &ops.Error{Code: ops.UnsupportedFeatureLevel}) && !r.config.Transient:
-			r.serveUnregistered()
 		case errors.Is(err, &ops.Error{Code: ops.NoLeader}): // the node logs the reason itself
 			sleep.For(ctx, noLeaderInterval)
 			continue
@@ -52,16 +50,15 @@ func (r *Registry) run(ctx context.Context) {
 	}
 }
 
-// serveUnregistered puts the broker in service without a session. It is for a broker without a node ID, or whose cluster is
-// below the feature level for registrations.
+// serveUnregistered puts the broker in service without a session. It is for a broker without a node ID.
 func (r *Registry) serveUnregistered() {
 	self := newBroker(r.config.BrokerID, -1, r.incarnation, r.config.Rack, r.endpoints(), r.config.TLSAdvertisedAddr)
 	r.extendSession(self, time.Now().Add(forever))
 }
 
 // heartbeat renews the session of a registered broker, and returns when the broker must register again. A session counts from
-// when its heartbeat was sent, so it never ends later here than at the leader. pending is what register returned.
-func (r *Registry) heartbeat(ctx context.Context, self Broker, pending *ops.RegisterNodeBrokerRequest) {
+// when its heartbeat was sent, so it never ends later here than at the leader.
+func (r *Registry) heartbeat(ctx context.Context, self Broker) {
 	session := initialSession
 	for {
 		sent := time.Now()
@@ -80,9 +77,6 @@ func (r *Registry) heartbeat(ctx context.Context, self Broker, pending *ops.Regi
 			session = max(time.Duration(response.SessionMs)*time.Millisecond, time.Millisecond)
 			r.extendSession(self, sent.Add(session))
 			r.setShare(response.InlineShare)
-			if pending != nil && r.addTLSEndpoint(ctx, pending, session/heartbeatsPerSession) {
-				pending = nil
-			}
 		}
 		if r.awaitHeartbeat(ctx, sent, session/heartbeatsPerSession, beat.InlineDemand) != nil {
 			return
@@ -95,7 +89,7 @@ const (
 	heartbeatsPerSession = 4
 )
 
-// heldBack encodes the held-back producers. It is empty if there are none, so that earlier releases accept the heartbeat.
+// heldBack encodes the held-back producers. It is empty if there are none.
 func (r *Registry) heldBack() string {
 	var producers []ops.HeldBackProducer
 	if r.config.HeldBack != nil {
@@ -115,36 +109,4 @@ func (r *Registry) endpoints() []string {
 		all = append(all, addr)
 	}
 	return append(all, r.config.NamedEndpoints...)
-}
-
-// register registers the broker. If the cluster cannot store a TLS address yet, it leaves that out and returns the full
-// request as pending. A broker with only a TLS address then stays unregistered, since earlier releases would advertise it
-// without an address.
-func (r *Registry) register(
-	ctx context.Context, request *ops.RegisterNodeBrokerRequest,
-) (response *ops.RegisterNodeBrokerResponse, pending *ops.RegisterNodeBrokerRequest, err error) {
-	response, err = r.plane.RegisterNodeBroker(ctx, request)
-	if request.TLSEndpoint == "" || len(request.Endpoints) == 0 || !isUnsupported(err) {
-		return response, nil, err
-	}
-	plain := *request
-	plain.TLSEndpoint = ""
-	if response, err = r.plane.RegisterNodeBroker(ctx, &plain); err == nil {
-		r.logger.Warn("kafka: other brokers are not advertised to TLS clients until the feature level is raised: " +
-			"run cpnode cluster upgrade")
-	}
-	return response, request, err
-}
-
-// isUnsupported also matches the error with which a leader of an earlier release rejects an unknown field.
-func isUnsupported(err error) bool {
-	return ops.HasCode(err, ops.UnsupportedFeatureLevel, ops.InvalidRequest)
-}
-
-// addTLSEndpoint tries to add the TLS address to this broker's registration, and reports whether it succeeded.
-func (r *Registry) addTLSEndpoint(ctx context.Context, request *ops.RegisterNodeBrokerRequest, within time.Duration) bool {
-	ctx, cancel := context.WithTimeout(ctx, within)
-	defer cancel()
-	response, err := r.plane.RegisterNodeBroker(ctx, request)
-	return err == nil && response.Error == ops.None
 }

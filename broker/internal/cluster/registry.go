@@ -195,7 +195,7 @@ func (r *Registry) InService() bool {
 	return r.serving()
 }
 
-// Self returns this broker's id, and whether the control plane assigned it, which needs feature level 4.
+// Self returns this broker's id, and whether the control plane assigned it.
 func (r *Registry) Self() (id int32, registered bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -313,7 +313,7 @@ func (r *Registry) Successors(ctx context.Context) func(group string) *Broker {
 	}
 	candidates := Leaders(slices.DeleteFunc(slices.Clone(all), func(b Broker) bool { return !b.hasListenersOf(self) }))
 	return func(group string) *Broker {
-		if to := candidates.Coordinator(group); to.ID != id && to.CreatesGroups { // a broker of an earlier release will soon be replaced
+		if to := candidates.Coordinator(group); to.ID != id {
 			return to
 		}
 		return nil

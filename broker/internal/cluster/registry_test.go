@@ -10,11 +10,10 @@ import (
 )
 
 func TestSuccessors(t *testing.T) {
-	broker := func(id int32, incarnation, secure string) Broker {
-		return newBroker(id, -1, incarnation, "", []string{"host:9092"}, secure)
+	broker := func(id int32, secure string) Broker {
+		return newBroker(id, -1, incarnationPrefix, "", []string{"host:9092"}, secure)
 	}
-	all := []Broker{broker(1, createsGroups, "host:9093"), broker(2, createsGroups, "host:9093"), broker(3, createsGroups, ""),
-		broker(4, "of release 0.3.0", "host:9093")}
+	all := []Broker{broker(1, "host:9093"), broker(2, "host:9093"), broker(3, "")}
 	successors := map[int32]func(string) *Broker{}
 	for _, self := range all {
 		r := NewRegistry(nil, Config{Logger: slog.New(slog.DiscardHandler)}, nil, func(Broker, bool) {})
@@ -32,6 +31,6 @@ func TestSuccessors(t *testing.T) {
 			require.Nil(t, successors[to.ID](group), "it stays there")
 		}
 	}
-	require.Len(t, moved, 1, "none goes to a broker that lacks a listener, or to one of an earlier release")
-	require.InDelta(t, 33, moved[2], 15)
+	require.Len(t, moved, 1, "none goes to a broker that lacks a listener")
+	require.InDelta(t, 50, moved[2], 15)
 }

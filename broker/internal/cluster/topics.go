@@ -17,6 +17,8 @@ import (
 // TopicPlane is what Topics needs of the control plane.
 type TopicPlane interface {
 	DescribeTopic(context.Context, *ops.DescribeTopicRequest, ...api.Option) (*ops.DescribeTopicResponse, error)
+	FindTopics(context.Context, *ops.FindTopicsRequest, ...api.Option) (*ops.FindTopicsResponse, error)
+	Settings() ops.Settings
 }
 
 // Topics caches the topics of this node's state by name and id. That state may lag, which is safe: a miss is looked up
@@ -24,9 +26,8 @@ type TopicPlane interface {
 type Topics struct {
 	plane TopicPlane
 	// lazy is set if the watch does not begin with all topics. The cache then holds only those that were requested.
-	lazy   bool
-	finder TopicFinder // may be nil
-	loads  singleflight.Group
+	lazy  bool
+	loads singleflight.Group
 
 	// mu guards the fields below. It is not held during a call to the control plane.
 	mu     sync.RWMutex
@@ -37,10 +38,10 @@ type Topics struct {
 }
 
 // NewTopics returns an empty cache, which Apply fills. A lazy one holds only the topics that were asked for, and loads
-// those of a request in one call if it has a finder.
-func NewTopics(plane TopicPlane, lazy bool, finder TopicFinder) *Topics {
+// those of a request in one call.
+func NewTopics(plane TopicPlane, lazy bool) *Topics {
 	return &Topics{
-		plane: plane, lazy: lazy, finder: finder,
+		plane: plane, lazy: lazy,
 		byName: map[string]*ops.TopicInfo{}, byID: map[store.TopicID]*ops.TopicInfo{},
 	}
 }

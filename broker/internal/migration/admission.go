@@ -126,7 +126,7 @@ func (s *Service) AdmitCommit(ctx context.Context, commit group.Commit) int16 {
 
 // MayAssign implements group.Migrations. It holds back the members that were here before a copy of one of their topics appeared.
 func (s *Service) MayAssign(ctx context.Context, groupID string, share bool, topics []string) bool {
-	if !s.movesGroups() {
+	if !s.mayUseSource() {
 		return true
 	}
 	a := arrival{group: groupID, protocol: groupcopy.ConsumerProtocol, topics: topics}
@@ -136,14 +136,9 @@ func (s *Service) MayAssign(ctx context.Context, groupID string, share bool, top
 	return s.tryMove(ctx, a) == nil
 }
 
-// movesGroups reports whether the cluster can take groups from a source at all.
-func (s *Service) movesGroups() bool {
-	return s.plane.FeatureLevel() >= ops.MigrationLevel && s.mayUseSource()
-}
-
 // admit moves a group here, and returns an error code while it cannot.
 func (s *Service) admit(ctx context.Context, a arrival) int16 {
-	if !s.movesGroups() || !group.ValidID(a.group) { // the coordinator rejects an invalid ID
+	if !s.mayUseSource() || !group.ValidID(a.group) { // the coordinator rejects an invalid ID
 		return 0
 	}
 	if !s.config.Brokers.InService() { // after COORDINATOR_LOAD_IN_PROGRESS, a client would not look for another broker

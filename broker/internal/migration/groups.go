@@ -18,15 +18,10 @@ var errNoSourceFile = errors.New("migration.source.file is not set on this broke
 // move returns nil if a group may work here, after it has taken the group's offsets from the source where that is needed. An error
 // says why the group must wait.
 func (s *Service) move(ctx context.Context, a arrival) error {
-	switch {
-	case !groupcopy.ReadsTopics(a.protocol):
+	if !groupcopy.ReadsTopics(a.protocol) {
 		return s.checkCoordinatingGroup(ctx, a)
-	case s.plane.FeatureLevel() >= ops.GroupPartitionsLevel:
-		return s.movePartitions(ctx, a)
-	case a.protocol == ops.ShareGroupType:
-		return nil
 	}
-	return s.moveWholeGroup(ctx, a.group)
+	return s.movePartitions(ctx, a)
 }
 
 // checkCoordinatingGroup keeps a group that reads no topics, such as that of Connect's workers, from electing a leader in each
@@ -90,7 +85,7 @@ func (s *Service) movePartitions(ctx context.Context, a arrival) error {
 	return nil
 }
 
-// moveWholeGroup moves a group with all its offsets, permanently. That is the only way below ops.GroupPartitionsLevel.
+// moveWholeGroup moves a group with all its offsets, permanently.
 func (s *Service) moveWholeGroup(ctx context.Context, groupID string) error {
 	noOffsets := []ops.GroupPartitions{{GroupID: groupID, Partitions: []ops.LogRef{{}}}} // only the location is wanted
 	found, err := s.plane.GetOffsets(ctx, &ops.GetOffsetsRequest{Groups: noOffsets, Locate: true}, api.Stale())

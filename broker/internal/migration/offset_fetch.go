@@ -38,9 +38,6 @@ func (s *Service) RefreshOffsets(ctx context.Context, groupID string, p Partitio
 	}
 	ctx, cancel := context.WithTimeout(ctx, groupCopyTimeout)
 	defer cancel()
-	if s.plane.FeatureLevel() < ops.GroupPartitionsLevel {
-		return nil, s.refreshWholeGroup(ctx, groupID, p)
-	}
 	location, err := s.locateGroup(ctx, arrival{group: groupID, commits: p.logs}, nil)
 	if err != nil {
 		return nil, err
@@ -67,25 +64,6 @@ func (s *Service) refreshPartitions(ctx context.Context, groupID string, p Parti
 		return before, err
 	}
 	return before, nil
-}
-
-// refreshWholeGroup is RefreshOffsets below ops.GroupPartitionsLevel, where a group has one location for all its partitions.
-func (s *Service) refreshWholeGroup(ctx context.Context, groupID string, p Partitions) error {
-	some := p.logs[:min(len(p.logs), s.config.Limits().Items)]
-	request := &ops.GetOffsetsRequest{Groups: []ops.GroupPartitions{{GroupID: groupID, Partitions: some}}, Locate: true}
-	found, err := s.plane.GetOffsets(ctx, request)
-	if err != nil {
-		return err
-	}
-	location := found.Groups[0].Location
-	if location == ops.LocationHere && len(found.Groups[0].Offsets) == len(p.logs) {
-		return nil
-	}
-	err = s.groupCopier.Take(ctx, groupcopy.Refresh, groupID, p.topics)
-	if location == ops.LocationSource || errors.Is(err, groupcopy.ErrUnstable) {
-		return err
-	}
-	return nil // the copy stays readable without its source
 }
 
 // unreachedPartitions returns the partitions whose offsets, which lie beyond the copy, a consumer must wait for. It could read nothing
@@ -118,7 +96,7 @@ func (s *Service) unreachedPartitions(ctx context.Context, copies []ops.TopicInf
 // itself asks only once. If it were told that there are no offsets, it would reset its position as soon as the copy appears. A
 // consumer whose topics all exist never depends on the source here.
 func (s *Service) AwaitedTopics(ctx context.Context, groupID string, missing []string) (awaited []string) {
-	if len(missing) == 0 || s.source == nil || !s.movesGroups() {
+	if len(missing) == 0 || s.source == nil || !s.mayUseSource() {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, groupCopyTimeout)

@@ -59,8 +59,6 @@ type Config struct {
 	SourceFile string
 	// Network is the one on which the source is dialed.
 	Network hostnet.Network
-	// Supported is false if the plane lacks the methods for migrations, which are then never called.
-	Supported bool
 	// Stateless is true on a broker without disks, whose watch does not begin with all topics.
 	Stateless bool
 	// Limits returns what the control plane accepts in one request.
@@ -94,7 +92,7 @@ type Service struct {
 // New returns a service. It does not dial the source before a copy needs it.
 func New(plane Plane, config Config) *Service {
 	s := &Service{plane: plane, config: config}
-	if config.SourceFile != "" && config.Supported {
+	if config.SourceFile != "" {
 		s.source = source.NewOn(config.Network, config.SourceFile, config.Logger)
 	}
 	s.groupCopier = groupcopy.New(plane, s.source)
@@ -158,7 +156,7 @@ func (s *Service) copyingBrokers(ctx context.Context) cluster.Leaders {
 }
 
 // mayUseSource is false in a read-only cluster, such as that of a restore drill, which must not touch production.
-func (s *Service) mayUseSource() bool { return s.config.Supported && s.plane.ReadOnly() == nil }
+func (s *Service) mayUseSource() bool { return s.plane.ReadOnly() == nil }
 
 // hasMigrations reports whether this broker knows of a migration, or is configured for one.
 func (s *Service) hasMigrations() bool { return s.source != nil || s.copies.Any() }

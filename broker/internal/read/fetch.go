@@ -444,7 +444,7 @@ func (f *fetch) fillPartition(p *partition, limit int64, first bool) (next int64
 		if len(content) > 0 {
 			err = r.eachWantedBatch(content, next, wanted, func(b placedBatch) bool {
 				switch {
-				case !p.admits(b):
+				case b.offset >= p.end():
 					return false
 				case b.empty():
 					p.noteGap(b, next, f.epoch)

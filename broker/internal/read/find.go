@@ -125,10 +125,10 @@ func (r *Reader) query(ctx context.Context, cursors []*cursor, d rowLimits, opti
 			some = some[:min(len(some), max((d.total-found)/d.rows, minPartitionsPerQuery))]
 		}
 		cursors = cursors[len(some):]
-		// A linearizable read goes to the leader, which may be of a release that rejects the field Objects.
+		// Only a stale read asks for Objects, which spares the leader that work.
 		request := &ops.FindBatchesRequest{Requests: make([]ops.FindBatches, len(some)), MaxBatchesPerPartition: int64(d.rows),
-			Inline: r.config.Inline(), Objects: r.watched && len(options) > 0}
-		if level := some[0].isolation; level != noIsolation && r.config.Transactions() {
+			Inline: true, Objects: len(options) > 0}
+		if level := some[0].isolation; level != noIsolation {
 			request.LastStable = true
 			request.ReadCommitted = level == readCommitted
 		}

@@ -55,16 +55,15 @@ func (p *countingPlane) FindBatches(ctx context.Context, r *ops.FindBatchesReque
 // harness is a Reader over a real node and an S3 endpoint. It writes objects as a broker in another zone would.
 type harness struct {
 	*Reader
-	t          *testing.T
-	plane      *countingPlane
-	bucket     *s3sim.Server
-	objects    objectstore.Store
-	log        bytes.Buffer
-	lag        atomic.Int64 // of the node's clock, in nanoseconds
-	revoked    atomic.Uint64
-	contended  atomic.Bool
-	out        atomic.Bool
-	belowLevel atomic.Bool // of transactions, as far as the reader knows
+	t         *testing.T
+	plane     *countingPlane
+	bucket    *s3sim.Server
+	objects   objectstore.Store
+	log       bytes.Buffer
+	lag       atomic.Int64 // of the node's clock, in nanoseconds
+	revoked   atomic.Uint64
+	contended atomic.Bool
+	out       atomic.Bool
 
 	topics   map[string]*ops.TopicInfo
 	ends     map[ops.LogRef]int64
@@ -102,12 +101,10 @@ func newHarnessOn(t *testing.T, objects objectstore.Store, cacheBytes int64) *ha
 	h.plane = &countingPlane{Embedded: api.NewEmbedded(node, api.EmbeddedConfig{})}
 	h.Reader = New(h.plane, h.objects, Config{
 		CacheBytes: cacheBytes, ResponseBytes: 256 << 20, MaxFetchBytes: 55 << 20, Limits: ops.DefaultLimits(),
-		Watcher:      h.plane,
-		LeaderEpoch:  func() int32 { return 0 },
-		Transactions: func() bool { return !h.belowLevel.Load() },
-		Inline:       func() bool { return true },
-		InService:    func() bool { return !h.out.Load() },
-		Logger:       slog.New(slog.NewTextHandler(&h.log, nil)),
+		Logs:        h.plane.LogSource(),
+		LeaderEpoch: func() int32 { return 0 },
+		InService:   func() bool { return !h.out.Load() },
+		Logger:      slog.New(slog.NewTextHandler(&h.log, nil)),
 	})
 	t.Cleanup(h.close)
 	return h

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kbin"
-	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
@@ -29,7 +28,6 @@ func isolationOf(level int8) isolation {
 
 // transactions is the transactional state of a log, from the same view of the state as the cursor's rows.
 type transactions struct {
-	known      bool // false below their feature level
 	lastStable int64
 	aborted    []store.Abort // that overlap the rows, by first offset
 }
@@ -38,7 +36,7 @@ func transactionsOf(found *ops.FoundBatches, asked bool) transactions {
 	if !asked || found.HighWatermark < 0 {
 		return transactions{lastStable: found.HighWatermark}
 	}
-	return transactions{true, found.LastStableOffset, found.Aborted}
+	return transactions{found.LastStableOffset, found.Aborted}
 }
 
 // end is the offset up to which the cursor may read. Between it and the high watermark a fetch waits.
@@ -47,18 +45,6 @@ func (c *cursor) end() int64 {
 		return c.lastStable
 	}
 	return c.highWatermark
-}
-
-// admits reports whether the isolation level lets a batch into the response.
-func (p *partition) admits(b placedBatch) bool {
-	if p.isolation == readCommitted && !p.known && b.OfTransaction() {
-		// The leader returned these rows to a node that has not applied the feature level yet. The batch may be aborted.
-		if p.size == 0 {
-			p.code = kerr.NotLeaderForPartition.Code
-		}
-		return false
-	}
-	return b.offset < p.end()
 }
 
 // abortedInResponse are the transactions that begin before the response ends, and whose marker is not below the fetch

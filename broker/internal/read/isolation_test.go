@@ -9,7 +9,6 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/cpnode/cpnode/internal/kafka/recordbatch"
@@ -209,15 +208,6 @@ func TestNewLastStableOffsetAloneIsNews(t *testing.T) {
 	require.False(t, p.hasChanged())
 	p.lastStable = 3
 	require.True(t, p.hasChanged())
-}
-
-func TestNodeBehindTheFeatureLevelServesNoTransaction(t *testing.T) {
-	h, a, _ := newTransactions(t)
-	h.transact(nil, a)
-	a.abort()
-	h.belowLevel.Store(true)
-	require.Equal(t, []int64{0}, answerOf(h.reading(1).from(0)).offsets)
-	require.Equal(t, kerr.NotLeaderForPartition.Code, h.reading(1).from(1).ErrorCode)
 }
 
 // readCommitted reads to the end as Java's consumer does, and returns the offsets that the application gets.

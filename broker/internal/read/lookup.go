@@ -100,7 +100,7 @@ func (r *Reader) rejectDeleted(ctx context.Context, searches []*search) {
 // listOffsets resolves what the control plane can, and returns searches for the rest.
 func (r *Reader) listOffsets(ctx context.Context, lookups []*Lookup, level isolation) (searches []*search) {
 	request := &ops.ListOffsetsRequest{
-		Requests: make([]ops.ListOffset, len(lookups)), ReadCommitted: level == readCommitted && r.config.Transactions(),
+		Requests: make([]ops.ListOffset, len(lookups)), ReadCommitted: level == readCommitted,
 	}
 	for i, l := range lookups {
 		request.Requests[i] = ops.ListOffset{TopicID: l.Log.TopicID, Partition: l.Log.Partition, Timestamp: l.Time}

@@ -11,25 +11,6 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// LogWatcher is a Plane that says which partitions have changed.
-type LogWatcher interface {
-	WatchLogs(context.Context) iter.Seq[api.LogChanges]
-}
-
-// coarseWatcher treats every change of the state as a change of every partition.
-type coarseWatcher struct{ plane Plane }
-
-func (w coarseWatcher) WatchLogs(ctx context.Context) iter.Seq[api.LogChanges] {
-	return func(yield func(api.LogChanges) bool) {
-		for {
-			moved := w.plane.Moved()
-			if !yield(api.LogChanges{Reset: true}) || wake.Wait(ctx, moved) != nil {
-				return
-			}
-		}
-	}
-}
-
 // notifier tells sessions which of their partitions have changed. The cost of a change depends only on its subscribers.
 type notifier struct {
 	// mu guards subscribers, lastLeft and the inboxes of all sessions. It is taken before the lock of tails.
@@ -60,9 +41,9 @@ func newNotifier() *notifier {
 
 // watch forwards changes until ctx ends. It pauses without subscribers, because commits are cheaper on a node that nobody
 // watches. Each watch begins with a reset, so no change is missed.
-func (n *notifier) watch(ctx context.Context, watcher LogWatcher) {
+func (n *notifier) watch(ctx context.Context, watchLogs func(context.Context) iter.Seq[api.LogChanges]) {
 	for err := error(nil); err == nil; err = wake.Wait(ctx, n.wanted) {
-		for changes := range watcher.WatchLogs(ctx) {
+		for changes := range watchLogs(ctx) {
 			n.notify(changes)
 			if n.isIdle() {
 				break

@@ -32,7 +32,7 @@ func TestWatchPausesWithoutSubscribers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n, watcher, p := newNotifier(), &busyWatcher{}, &partition{}
 		p.inbox = &inbox{wake: make(chan struct{}, 1)}
-		go n.watch(t.Context(), watcher)
+		go n.watch(t.Context(), watcher.WatchLogs)
 		for range 2 {
 			time.Sleep(2 * watchIdleTimeout)
 			require.False(t, watcher.watching.Load())

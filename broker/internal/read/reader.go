@@ -40,7 +40,6 @@ import (
 type Plane interface {
 	FindBatches(context.Context, *ops.FindBatchesRequest, ...api.Option) (*ops.FindBatchesResponse, error)
 	ListOffsets(context.Context, *ops.ListOffsetsRequest, ...api.Option) (*ops.ListOffsetsResponse, error)
-	Moved() <-chan struct{}
 }
 
 // Config configures a Reader.
@@ -53,13 +52,8 @@ type Config struct {
 	MaxFetchBytes int32
 	// Limits are those of the control plane: wider requests are split.
 	Limits ops.Limits
-	// Follower, or else Watcher, tells which logs have changed. With neither, every change of the state wakes all fetches.
-	Follower LogFollower
-	Watcher  LogWatcher
-	// Inline reports whether the control plane can be asked for inline records.
-	Inline func() bool
-	// Transactions reports whether the control plane can be asked for last stable offsets and aborted transactions.
-	Transactions func() bool
+	// Logs reports which logs have changed.
+	Logs api.LogSource
 	// InService reports whether this broker still learns of commits.
 	InService func() bool
 	// LeaderEpoch returns the current leader epoch of all partitions, as far as this node knows.
@@ -71,14 +65,12 @@ type Config struct {
 
 // Reader serves the records of all partitions. It is safe for concurrent use.
 type Reader struct {
-	plane    Plane
-	config   Config
-	metrics  *metrics
-	cache    *cache
-	notifier *notifier
-	tails    *tails // nil without Config.Follower
-	// watched is false for a plane of an earlier release, which neither names changed logs nor describes objects.
-	watched    bool
+	plane      Plane
+	config     Config
+	metrics    *metrics
+	cache      *cache
+	notifier   *notifier
+	tails      *tails        // nil without Config.Logs.Follow
 	unreadable lograte.Lines // by object key, since a stuck consumer retries without end
 	suspects   *suspect.Queue
 
@@ -99,16 +91,11 @@ func New(plane Plane, objects objectstore.Store, config Config) *Reader {
 	loader := newLoader(objects, r.metrics)
 	r.suspects = loader.suspects
 	r.cache = newCache(ctx, config.CacheBytes, loader, r.metrics)
-	r.watched = config.Follower != nil || config.Watcher != nil
-	if config.Follower != nil {
-		r.startTails(ctx, config.Follower)
+	if config.Logs.Follow != nil {
+		r.startTails(ctx, config.Logs.Follow)
 		return r
 	}
-	watcher := config.Watcher
-	if watcher == nil {
-		watcher = coarseWatcher{plane}
-	}
-	r.running.Go(func() { r.notifier.watch(ctx, watcher) })
+	r.running.Go(func() { r.notifier.watch(ctx, config.Logs.Watch) })
 	return r
 }
 

@@ -13,11 +13,6 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// LogFollower is a remote Plane, which reports changes only for the partitions that are subscribed.
-type LogFollower interface {
-	FollowLogs(notify func(api.LogChanges)) *api.LogSubscription
-}
-
 const (
 	// maxTailBytes bounds the rows of all tails, with their inline records.
 	maxTailBytes = 32 << 20
@@ -68,11 +63,11 @@ type tailLookup struct {
 }
 
 // startTails starts following logs. The tails learn of a change before the notifier wakes consumers for it.
-func (r *Reader) startTails(ctx context.Context, follower LogFollower) {
+func (r *Reader) startTails(ctx context.Context, followLogs func(notify func(api.LogChanges)) *api.LogSubscription) {
 	ts := &tails{plane: r.plane, maxItems: r.config.Limits.Items, logs: map[ops.LogRef]*followedLog{}}
 	r.tails = ts
 	r.notifier.tails = ts
-	ts.subscription = follower.FollowLogs(func(changes api.LogChanges) { r.notifier.notify(api.LogChanges{Logs: ts.markChanged(changes)}) })
+	ts.subscription = followLogs(func(changes api.LogChanges) { r.notifier.notify(api.LogChanges{Logs: ts.markChanged(changes)}) })
 	for i := range ts.queues {
 		ts.queues[i].wake = make(chan struct{}, 1)
 		r.running.Go(func() { ts.runLookups(ctx, &ts.queues[i]) })

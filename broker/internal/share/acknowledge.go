@@ -144,7 +144,7 @@ func (m *member) acknowledge(acks *acknowledgements) {
 			continue
 		}
 		p := m.group.partitions[a.log]
-		if a.ledElsewhere && (p == nil || !p.held || !p.pinned) {
+		if a.ledElsewhere && (p == nil || !p.held) {
 			a.code = notLeader
 			continue
 		}

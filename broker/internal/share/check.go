@@ -116,8 +116,6 @@ func (h *Holder) checkLeaders(claims []claim) {
 func (p *partition) followLeader(isLed bool) {
 	switch {
 	case p.forgotten:
-	case isLed && !p.pinned && p.group.holder.pins(): // the feature level has risen, and only a new claim pins it
-		p.displace()
 	case isLed && p.move != nil:
 		p.leaveMove()
 		p.offer()

@@ -35,11 +35,8 @@ func (g *shareGroup) prepare(sources []*source) {
 	var claims []*candidate
 	for _, s := range sources {
 		p := g.partitions[s.log]
+		// A partition that another broker leads is not rejected here: only its row shows whether this broker has it pinned.
 		if s.code == 0 && !h.self.serving {
-			s.code = notLeader
-		}
-		// With pins, only the row says whether this broker is the holder of a partition that another one leads.
-		if s.code == 0 && s.ledElsewhere && (!h.pins() || (p != nil && p.held && !p.pinned)) {
 			s.code = notLeader
 		}
 		if s.code == notLeader && s.topic != nil && p != nil {
@@ -198,10 +195,8 @@ func (h *Holder) sendClaim(ctx context.Context, self identity, candidates []*can
 		return err
 	}
 	defer h.unpinner.order.Release(1)
-	request := &ops.ClaimSharePartitionsRequest{BrokerID: self.id, BrokerEpoch: self.epoch, Pin: h.pins()}
-	if request.Pin {
-		candidates = h.notePins(candidates)
-	}
+	request := &ops.ClaimSharePartitionsRequest{BrokerID: self.id, BrokerEpoch: self.epoch, Pin: true}
+	candidates = h.notePins(candidates)
 	for _, c := range candidates {
 		request.Partitions = append(request.Partitions, ops.ClaimSharePartition{SharePartition: c.partition.key(), StartOffset: c.start})
 	}

@@ -48,8 +48,6 @@ type Config struct {
 	Failed func(groupID string, topic store.TopicID, event string, records int64)
 	// Members returns those of a group.
 	Members func(ctx context.Context, groupID string) ([]group.ShareMember, error)
-	// FeatureLevel returns the cluster's.
-	FeatureLevel func() uint64
 	// Offsets looks up one timestamp of ListOffsets in partitions, each of the topic with the same index.
 	Offsets func(ctx context.Context, topics []*ops.TopicInfo, partitions []int32, timestamp int64) []*read.Lookup
 

@@ -25,9 +25,6 @@ type unpinner struct {
 // wholeOrder is the size of unpinner.order, of which each claim holds one.
 const wholeOrder = math.MaxInt32
 
-// pins reports whether claims pin their partitions. Otherwise a partition moves at once with its leader.
-func (h *Holder) pins() bool { return h.config.FeatureLevel() >= ops.SharePinLevel }
-
 func (u *unpinner) enqueue(key ops.SharePartition) {
 	u.pending[key] = struct{}{}
 	wake.One(u.wake)

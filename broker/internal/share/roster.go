@@ -107,10 +107,7 @@ func (h *Holder) readGroups(ctx context.Context, before map[string]*groupMembers
 // occupiedGroups lists the share groups that have members.
 func (h *Holder) occupiedGroups(ctx context.Context) ([]ops.GroupInfo, error) {
 	const pageSize = 1000
-	request := &ops.ListGroupsRequest{BrokerID: -1, Limit: int64(min(pageSize, h.config.Limits.Items))}
-	if h.pins() {
-		request.Type = ops.ShareGroupType
-	}
+	request := &ops.ListGroupsRequest{BrokerID: -1, Type: ops.ShareGroupType, Limit: int64(min(pageSize, h.config.Limits.Items))}
 	var rows []ops.GroupInfo
 	for {
 		page, err := h.plane.ListGroups(ctx, request, api.Stale())
@@ -118,7 +115,7 @@ func (h *Holder) occupiedGroups(ctx context.Context) ([]ops.GroupInfo, error) {
 			return nil, err
 		}
 		for _, row := range page.Groups {
-			if row.Type == ops.ShareGroupType && row.Members > 0 {
+			if row.Members > 0 {
 				rows = append(rows, row)
 			}
 			request.After = row.GroupID

@@ -86,9 +86,6 @@ func (h *Holder) FindHolders(ctx context.Context, brokers []cluster.Broker, rout
 			r.Holders = append(r.Holders, leaders.Of(r.Topic, partition).ID)
 		}
 	}
-	if !h.pins() {
-		return
-	}
 	ctx, cancel := context.WithTimeout(ctx, routeTimeout)
 	defer cancel()
 	for _, r := range routes {

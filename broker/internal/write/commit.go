@@ -78,9 +78,8 @@ func (w *Writer) commitRequest(f file, placed []placedBatch) *ops.CommitFileRequ
 	uploader, registered := w.config.Self()
 	request := &ops.CommitFileRequest{ObjectKey: f.key, Format: 1, UploaderBrokerID: uploader, FileSize: int64(f.bytes),
 		Bytes: f.inlineBytes, Compression: f.compression, Batches: make([]ops.CommitBatch, len(placed))}
-	appendTime := w.appendTime()
 	for i, b := range placed {
-		request.Batches[i] = commitBatch(&b, appendTime)
+		request.Batches[i] = commitBatch(&b)
 		// BeginsProducer lets a producer that the control plane does not know start at this batch's sequence, even if that is not 0. The
 		// flag is set only if no earlier batch is in flight, or on the retry after an out-of-order rejection: see errorFor. With
 		// AddsPartition (transaction version 2), sequences always begin at 0.
@@ -138,7 +137,7 @@ func (w *Writer) pendingIn(buf *buffer) int {
 // fence makes the control plane reject any future commit of an object key, and reports whether no commit of the key was applied. If the
 // result is true, the batches can be committed under another key without being stored twice.
 func (w *Writer) fence(ctx context.Context, key string) bool {
-	response, err := w.inline.plane.IsSafeToDeleteFile(ctx, &ops.IsSafeToDeleteFileRequest{ObjectKey: key, Fence: true})
+	response, err := w.plane.IsSafeToDeleteFile(ctx, &ops.IsSafeToDeleteFileRequest{ObjectKey: key, Fence: true})
 	return err == nil && response.Safe
 }
 
@@ -156,23 +155,13 @@ const maxRetryWindow = 5 * time.Minute
 // resend them in the meantime.
 const partialRetryWindow = 3 * time.Second
 
-// appendTime returns the timestamp with which LogAppendTime batches are committed, and which a duplicate gets in its response. Normally the
-// result is NoTimestamp, which makes the control plane use the time of the commit's Raft log entry. While the cluster's feature level is
-// below ops.AppendTimeLevel, this broker's clock is the best estimate.
-func (w *Writer) appendTime() int64 {
-	if w.inline.hasLevel(ops.AppendTimeLevel) {
-		return recordbatch.NoTimestamp
-	}
-	return time.Now().UnixMilli()
-}
-
-// commitBatch returns the metadata with which a commit describes a batch. appendTime is used only for LogAppendTime.
-func commitBatch(b *placedBatch, appendTime int64) ops.CommitBatch {
+// commitBatch returns the metadata with which a commit describes a batch.
+func commitBatch(b *placedBatch) ops.CommitBatch {
 	r := b.Records
 	batch := ops.PlainBatch(b.Log.TopicID, b.Log.Partition, int64(r.Count())).At(b.at, int64(len(r))).Stamped(r.MaxTimestamp())
 	if b.AppendTime {
 		batch.TimestampType = store.TimestampTypeLogAppend
-		batch.BatchMaxTimestamp = appendTime
+		batch.BatchMaxTimestamp = recordbatch.NoTimestamp // the control plane then uses the time of the commit's Raft log entry
 	}
 	if b.isIdempotent() {
 		batch = batch.From(r.ProducerID(), r.ProducerEpoch(), r.Sequence())

@@ -12,9 +12,11 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// Plane is the part of the control plane that a Writer needs. See also InlinePlane.
+// Plane is the part of the control plane that a Writer needs.
 type Plane interface {
 	CommitFile(context.Context, *ops.CommitFileRequest, ...api.Option) (*ops.CommitFileResponse, error)
+	IsSafeToDeleteFile(context.Context, *ops.IsSafeToDeleteFileRequest, ...api.Option) (*ops.IsSafeToDeleteFileResponse, error)
+	Settings() ops.Settings
 }
 
 // Config configures a Writer. The first four fields have the same meaning as in broker.Config.
@@ -25,8 +27,6 @@ type Config struct {
 	InlineBudgetBytes int64
 	// Limits are the control plane's limits. The zero value does not limit commits.
 	Limits ops.Limits
-	// Inline is nil if the control plane does not accept inline records.
-	Inline InlinePlane
 	// RowsPerSecond returns this broker's share of the control plane's row budget; 0 or nil means no limit.
 	RowsPerSecond func() int64
 	// KeyPrefix is the prefix of every object key.

@@ -3,8 +3,6 @@ package write
 import (
 	"cmp"
 	"time"
-
-	"github.com/cpnode/cpnode/ops"
 )
 
 // demand measures how much of the cluster's inline budget this broker requests in its heartbeats. Writer.mu guards the fields.
@@ -32,7 +30,7 @@ func (d *demand) add(bytes int, exhausted bool, now time.Time) {
 // its next regular heartbeat to the leader. The demand is the bytes per second that the broker requests. Until the response arrives, the
 // broker uses its configured budget.
 func (w *Writer) announceDemand() {
-	if d := &w.budget.demand; d.perSecond == 0 && w.inline.hasLevel(ops.InlineBudgetLevel) {
+	if d := &w.budget.demand; d.perSecond == 0 {
 		// The signal on started triggers a heartbeat, which reports the demand. Any nonzero perSecond prevents a second signal, and Demand
 		// measures the real value.
 		d.perSecond = 1
@@ -47,7 +45,7 @@ func (w *Writer) announceDemand() {
 func (w *Writer) Demanding() <-chan struct{} { return w.budget.demand.started }
 
 // Demand returns the bytes per second that held-back producers want, measured since the last call. The result is 0 while no producer is
-// held back, and below the feature level at which every leader accepts a demand.
+// held back.
 func (w *Writer) Demand() int64 {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -62,7 +60,7 @@ func (w *Writer) Demand() int64 {
 	d.reported = now
 	d.bytes = 0
 	d.exhausted = false
-	if now.Sub(d.lastSpent) > demandTTL || !w.inline.hasLevel(ops.InlineBudgetLevel) {
+	if now.Sub(d.lastSpent) > demandTTL {
 		d.perSecond = 0
 		return 0
 	}

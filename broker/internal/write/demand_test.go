@@ -70,15 +70,14 @@ func (s *sharing) elect() {
 	s.leader.Store(leader)
 }
 
-// share runs a test with a broker at each of the feature levels.
-func share(t *testing.T, levels []uint64, test func(*sharing)) {
+// share runs a test with the given number of brokers.
+func share(t *testing.T, brokers int, test func(*sharing)) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		s := &sharing{t: t, ctx: ctx}
 		s.elect()
-		for i, level := range levels {
+		for i := range brokers {
 			l := newBulkWriter(defaultBudget)
-			l.plane.level = level
 			config := cluster.Config{NodeID: fmt.Sprint(i), Logger: slog.New(slog.DiscardHandler), HeldBack: l.HeldBack}
 			registry := cluster.NewRegistry(s, config, func() string { return "broker:9092" }, func(cluster.Broker, bool) {})
 			registry.ShareBudget(l.Writer)
@@ -115,11 +114,9 @@ func (s *sharing) expect(after time.Duration, want ...float64) {
 	require.InDeltaSlice(s.t, want, got, 0.15, "%v", got)
 }
 
-const shared = ops.InlineBudgetLevel
-
 func TestBrokersShareTheBudgetOfTheCluster(t *testing.T) {
 	t.Parallel()
-	share(t, []uint64{shared, shared, shared, shared}, func(s *sharing) {
+	share(t, 4, func(s *sharing) {
 		s.load(0, 8000)
 		s.expect(5*time.Second, 4, 0, 0, 0)
 		stops := []func(){s.load(1, 8000), s.load(2, 8000), s.load(3, 8000)}
@@ -138,28 +135,16 @@ func TestModestBrokerLeavesTheRestOfItsShare(t *testing.T) {
 		t.Skip("-short: simulates two brokers under load")
 	}
 	t.Parallel()
-	share(t, []uint64{shared, shared}, func(s *sharing) {
+	share(t, 2, func(s *sharing) {
 		s.load(0, 8000)
 		s.load(1, 1000)
 		s.expect(10*time.Second, 3, 1)
 	})
 }
 
-func TestBrokersMakeRoomForOneOfAnEarlierRelease(t *testing.T) {
-	if testing.Short() {
-		t.Skip("-short: simulates two brokers under load")
-	}
-	t.Parallel()
-	share(t, []uint64{shared, shared - 1}, func(s *sharing) {
-		s.load(0, 8000)
-		s.load(1, 1000)
-		s.expect(20*time.Second, 3, 1)
-	})
-}
-
 func TestIdleBrokersAskForNoShare(t *testing.T) {
 	t.Parallel()
-	share(t, []uint64{shared}, func(s *sharing) {
+	share(t, 1, func(s *sharing) {
 		stop := s.load(0, 8000)
 		time.Sleep(3 * time.Second)
 		stop()

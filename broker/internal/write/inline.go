@@ -1,20 +1,11 @@
 package write
 
 import (
-	"context"
 	"time"
 
-	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/internal/base/lograte"
 	"github.com/cpnode/cpnode/ops"
 )
-
-// InlinePlane is a Plane that also accepts records inline in commits.
-type InlinePlane interface {
-	FeatureLevel() uint64
-	Settings() ops.Settings
-	IsSafeToDeleteFile(context.Context, *ops.IsSafeToDeleteFileRequest, ...api.Option) (*ops.IsSafeToDeleteFileResponse, error)
-}
 
 const (
 	// inlineInterval is the minimum time between commits of small batches: even the smallest commit writes 14 KB on every node.
@@ -33,7 +24,6 @@ const (
 
 // inlinePath decides which batches are written inline. There are two queues, so that no small batch waits behind bulk data.
 type inlinePath struct {
-	plane        InlinePlane   // nil if inline writes are unsupported
 	retryWindow  time.Duration // how long a commit may be retried
 	rejectionLog lograte.Lines
 
@@ -44,17 +34,13 @@ type inlinePath struct {
 	steadyRate  rate // the part of quietRate that comes from steady senders
 }
 
-// newInlinePath sets up the rates and the two inline queues. If inline writes are unsupported or disabled, the queues keep their zero
+// newInlinePath sets up the rates and the two inline queues. If inline writes are disabled, the queues keep their zero
 // value, which accepts no batch.
-func newInlinePath(config *Config) *inlinePath {
+func newInlinePath(config *Config, s ops.Settings) *inlinePath {
 	inline := &inlinePath{rate: rate{limit: config.InlineRateBytes, began: time.Now()}, rejectionLog: lograte.Lines{For: time.Minute}}
 	// Senders that send very little (quiet), or have done so for a while (steady), have allowances of their own: see fairness.go.
 	inline.quietRate = rate{limit: config.InlineRateBytes / allQuietDivisor, began: inline.rate.began}
 	inline.steadyRate = inline.quietRate
-	if inline.plane = config.Inline; inline.plane == nil {
-		return inline
-	}
-	s := inline.plane.Settings()
 	if s.InlineBytes == 0 || config.InlineMaxBytes == 0 {
 		return inline
 	}
@@ -71,11 +57,6 @@ func newInlinePath(config *Config) *inlinePath {
 	return inline
 }
 
-// hasLevel reports whether every node follows the rules of a feature level.
-func (inline *inlinePath) hasLevel(level uint64) bool {
-	return inline.plane != nil && inline.plane.FeatureLevel() >= level
-}
-
 // isSmall reports whether a batch qualifies for the small queue by its size and its topic's latency setting.
 func (inline *inlinePath) isSmall(b *Batch) bool {
 	return b.Latency != ops.LatencyBucket && len(b.Records) <= inline.small.maxBytes
@@ -83,12 +64,12 @@ func (inline *inlinePath) isSmall(b *Batch) bool {
 
 // canForceInline reports whether a batch can go inline through the bulk queue, which ignores the rate of small batches.
 func (inline *inlinePath) canForceInline(b *Batch) bool {
-	return b.Latency != ops.LatencyBucket && inline.bulk.fitsEntry(len(b.Records), b.weight()) && inline.hasLevel(ops.BulkLevel)
+	return b.Latency != ops.LatencyBucket && inline.bulk.fitsEntry(len(b.Records), b.weight())
 }
 
-// takesAsSmall reports whether a batch goes inline as a small batch, given the current rates and feature level.
+// takesAsSmall reports whether a batch goes inline as a small batch, given the current rates.
 func (inline *inlinePath) takesAsSmall(b *Batch) bool {
-	return inline.isSmall(b) && inline.hasRateFor(b) && inline.hasLevel(ops.InlineLevel)
+	return inline.isSmall(b) && inline.hasRateFor(b)
 }
 
 // queueOf returns the inline queue of a path, or nil for a path through the object store.
@@ -104,5 +85,5 @@ func (inline *inlinePath) queueOf(p path) *inlineQueue {
 
 // isInlineRejection reports whether a commit failed because of its inline bytes, so that the batches may succeed in an object.
 func isInlineRejection(err error) bool {
-	return ops.HasCode(err, ops.InlineRefused, ops.UnsupportedFeatureLevel, ops.RequestTooLarge, ops.ObjectKeyFenced)
+	return ops.HasCode(err, ops.InlineRefused, ops.RequestTooLarge, ops.ObjectKeyFenced)
 }

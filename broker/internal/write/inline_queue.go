@@ -167,7 +167,7 @@ func (w *Writer) inlineFile(q *inlineQueue, buf *buffer, placed []placedBatch) f
 	q.spareBody = nil // the Raft log retains the slice that it receives
 	copyBatches(body, placed)
 	f := file{buffer: buf, inlineBytes: body}
-	if !w.inline.hasLevel(ops.InlineCompressionLevel) || buf.mostlyCompressed() {
+	if buf.mostlyCompressed() {
 		return f
 	}
 	if compressed, ok := q.compressor.Compress(body); ok {

@@ -20,7 +20,6 @@ import (
 
 // keepingPlane keeps the numbers of batches in the order of their commits, once for each key.
 type keepingPlane struct {
-	level  uint64
 	meddle func(*ops.CommitFileRequest) error // before an inline commit
 
 	mu     sync.Mutex
@@ -28,8 +27,6 @@ type keepingPlane struct {
 	inline int             // batches
 	files  map[string]bool // false: fenced
 }
-
-func (p *keepingPlane) FeatureLevel() uint64 { return p.level }
 
 func (p *keepingPlane) Settings() ops.Settings {
 	return ops.Settings{InlineBytes: ops.DefaultInlineBytes, ForgottenKeyRetentionMs: 60_000}
@@ -89,18 +86,14 @@ type inlineWriter struct {
 	observe     func([]*produced) // optional; steadyState calls it when it begins to count
 }
 
-func newInlineWriter() *inlineWriter {
-	l := newBulkWriter(0)
-	l.plane.level = ops.InlineLevel
-	return l
-}
+func newInlineWriter() *inlineWriter { return newBulkWriter(0) }
 
 func newBulkWriter(budget int64) *inlineWriter {
 	w := newWritten()
 	w.config.InlineBudgetBytes = budget
 	w.store.takes = func(int) time.Duration { return 300 * time.Millisecond }
-	p := &keepingPlane{level: ops.BulkLevel, logs: map[int32][]int64{}, files: map[string]bool{}}
-	w.config.Limits, w.config.Inline = p.Settings().Limits, p
+	p := &keepingPlane{logs: map[int32][]int64{}, files: map[string]bool{}}
+	w.config.Limits = p.Settings().Limits
 	return &inlineWriter{Writer: New(p, w.store, w.config), plane: p, store: w.store, sent: map[int32][]int64{}, sender: &Sender{}}
 }
 
@@ -195,7 +188,7 @@ func TestRefusalOfBulkLeavesSmallWritesAlone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newBulkWriter(0)
 		l.plane.meddle = func(r *ops.CommitFileRequest) error {
-			if len(r.Bytes) > largeBatch {
+			if r.FileSize > largeBatch {
 				return ops.Errorf(ops.InlineRefused, "full")
 			}
 			return nil
@@ -326,16 +319,6 @@ func TestASickBrokerStoresItsRecordsWithoutAcksInline(t *testing.T) {
 	}
 }
 
-func TestNothingGoesInlineBelowItsLevel(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		l := newInlineWriter()
-		l.plane.level--
-		l.send(0, 10)
-		l.verify(t)
-		require.Zero(t, l.plane.inline)
-	})
-}
-
 func TestInlineCommitIsNotRepeatedUntilItsKeyIsForgotten(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newInlineWriter()
@@ -381,19 +364,17 @@ func TestEachBatchOnceAndInOrderWhicheverWayItTakes(t *testing.T) {
 func TestCommitsAreCompressedWhereThatPays(t *testing.T) {
 	const gzip = 1
 	for name, test := range map[string]struct {
-		level       uint64
 		attributes  int16
 		size        int
 		compression string
 	}{
-		"plain":                      {ops.InlineCompressionLevel, 0, 4096, "zstd"},
-		"tiny":                       {ops.InlineCompressionLevel, 0, 300, ""},
-		"compressed by the producer": {ops.InlineCompressionLevel, gzip, 4096, ""},
-		"a lower level":              {ops.InlineCompressionLevel - 1, 0, 4096, ""},
+		"plain":                      {0, 4096, "zstd"},
+		"tiny":                       {0, 300, ""},
+		"compressed by the producer": {gzip, 4096, ""},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			l, sent := newInlineWriter(), (*ops.CommitFileRequest)(nil)
-			l.plane.level, l.plane.meddle = test.level, func(r *ops.CommitFileRequest) error {
+			l.plane.meddle = func(r *ops.CommitFileRequest) error {
 				sent = r
 				return nil
 			}

@@ -51,6 +51,6 @@ const transactionalIDBytes = 64
 
 // validateForCommit applies the control plane's validation to one batch, because an invalid batch would fail the whole commit.
 func validateForCommit(b *Batch) error {
-	alone := ops.CommitFileRequest{ObjectKey: "-", Batches: []ops.CommitBatch{commitBatch(&placedBatch{Batch: b}, 0)}}
+	alone := ops.CommitFileRequest{ObjectKey: "-", Batches: []ops.CommitBatch{commitBatch(&placedBatch{Batch: b})}}
 	return alone.Validate(ops.DefaultLimits())
 }

@@ -222,18 +222,13 @@ func TestWhoGoesThroughTheLog(t *testing.T) {
 
 const defaultBudget = 16 << 20
 
-func TestRateIsTheBoundWithoutABudgetOrTheLevel(t *testing.T) {
-	for _, budget := range []int64{0, defaultBudget} {
-		synctest.Test(t, func(t *testing.T) {
-			l := newBulkWriter(budget)
-			if budget > 0 {
-				l.plane.level = ops.BulkLevel - 1
-			}
-			perSecond, _ := l.steadyState(t, java.with(func(c *client) { c.perSecond = 5000 }))
-			require.Less(t, perSecond, 1000.0)
-			require.Empty(t, l.HeldBack())
-		})
-	}
+func TestRateIsTheBoundWithoutABudget(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newBulkWriter(0)
+		perSecond, _ := l.steadyState(t, java.with(func(c *client) { c.perSecond = 5000 }))
+		require.Less(t, perSecond, 1000.0)
+		require.Empty(t, l.HeldBack())
+	})
 }
 
 func TestSteadyProducerStaysOnTheBucketAfterABacklog(t *testing.T) {

@@ -65,7 +65,7 @@ func New(plane Plane, objects objectstore.Store, config Config) *Writer {
 		routes:     map[routeKey]*route{},
 		objects:    newLane(pathObject, maxInFlight),
 		express:    newLane(pathExpress, maxExpressInFlight),
-		inline:     newInlinePath(&config),
+		inline:     newInlinePath(&config, plane.Settings()),
 		producers:  newProducerTable(maxProducers),
 		budget:     newBudget(config.InlineBudgetBytes),
 		heldBack:   heldBackTable{logger: config.Logger, series: m.heldBack, named: map[clientTopic]*heldBackRow{}},

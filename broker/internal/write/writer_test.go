@@ -26,11 +26,15 @@ import (
 
 // scriptedPlane responds to commits as scripted, and records the requested sequences.
 type scriptedPlane struct {
+	Plane   // nil: without inline writes, no key is fenced
 	mu      sync.Mutex
 	answers []func(*ops.CommitFileRequest) (*ops.CommitFileResponse, error) // then all are accepted
 	asked   [][]int32
 	keys    []string
 }
+
+// Settings disables inline writes.
+func (*scriptedPlane) Settings() ops.Settings { return ops.Settings{} }
 
 func (p *scriptedPlane) CommitFile(_ context.Context, r *ops.CommitFileRequest, _ ...api.Option) (*ops.CommitFileResponse, error) {
 	p.mu.Lock()

@@ -22,7 +22,6 @@ import (
 // Plane is what a Copier needs of the control plane.
 type Plane interface {
 	CopyOffsets(context.Context, *ops.CopyOffsetsRequest, ...api.Option) (*ops.CopyOffsetsResponse, error)
-	FeatureLevel() uint64
 }
 
 // The reasons for which a group must wait.
@@ -246,12 +245,9 @@ const (
 // store writes the groups' offsets of the copies to the state, and moves the groups here for the topics in moving. It fills in the
 // fields of each group that the responses tell.
 func (c *Copier) store(ctx context.Context, r *reader, groups []Group, copies copies, moving []store.TopicID) error {
-	byPartition := c.plane.FeatureLevel() >= ops.GroupPartitionsLevel
 	var parts []ops.CopiedGroup
 	for i := range groups {
-		if g := &groups[i]; byPartition || !g.Share() {
-			parts = append(parts, g.parts(copies, moving, byPartition)...)
-		}
+		parts = append(parts, groups[i].parts(copies, moving)...)
 	}
 	byID := indexGroups(groups)
 	followed := map[string]bool{}
@@ -259,9 +255,7 @@ func (c *Copier) store(ctx context.Context, r *reader, groups []Group, copies co
 		n := 0
 		for size := 0; n < len(parts) && size < offsetsPerRequest; n++ {
 			size += 1 + len(parts[n].Offsets)
-			if byPartition {
-				parts[n].AgeMs = time.Since(r.began).Milliseconds()
-			}
+			parts[n].AgeMs = time.Since(r.began).Milliseconds()
 		}
 		stored, err := c.plane.CopyOffsets(ctx, &ops.CopyOffsetsRequest{Groups: parts[:n]})
 		if err != nil {
@@ -281,14 +275,14 @@ func (c *Copier) store(ctx context.Context, r *reader, groups []Group, copies co
 
 // parts splits the offsets of a group into requests. Committed offsets move with the last part, once all are current; start offsets
 // move with their own.
-func (g *Group) parts(copies copies, moving []store.TopicID, byPartition bool) (parts []ops.CopiedGroup) {
+func (g *Group) parts(copies copies, moving []store.TopicID) (parts []ops.CopiedGroup) {
 	for offsets, last := g.offsetsIn(copies), false; !last; {
 		n := min(len(offsets), offsetsPerRequest)
-		part := ops.CopiedGroup{GroupID: g.ID, Offsets: offsets[:n], ByPartition: byPartition, Share: g.Share()}
+		part := ops.CopiedGroup{GroupID: g.ID, Offsets: offsets[:n], ByPartition: true, Share: g.Share()}
 		last = n == len(offsets)
 		offsets = offsets[n:]
 		part.Move = len(moving) > 0 && (last || g.Share())
-		if part.Move && byPartition && len(moving) <= MaxNamedTopics {
+		if part.Move && len(moving) <= MaxNamedTopics {
 			part.TopicIDs = moving
 		}
 		parts = append(parts, part)

@@ -418,6 +418,7 @@ func TestRemoteBrokersMergeAndReportTheirLag(t *testing.T) {
 			return do()
 		})
 		merger := merge.NewShared(config, b.remote, "b", held, func() string { return ObjectPrefix(b.remote.ClusterID()) }, worker.Deps{})
+		b.remote.ReportMergeLag(merger.Lag)
 		go merger.Run(t.Context())
 		until(t, "the leader knows of the lag", func() bool {
 			status, err := p.nodes[0].ClusterStatus(t.Context(), &api.ClusterStatusRequest{})

@@ -141,7 +141,9 @@ func (b *Broker) startWorkers() error {
 	prefix := func() string { return broker.ObjectPrefix(b.plane.ClusterID()) }
 	b.reportSuspects(b.plane)
 	if c.runs(merger) {
-		b.onceReady(merge.NewShared(c.Merge, b.plane, b.name, b.guarded, prefix, deps).Run)
+		merger := merge.NewShared(c.Merge, b.plane, b.name, b.guarded, prefix, deps)
+		b.plane.ReportMergeLag(merger.Lag)
+		b.onceReady(merger.Run)
 	}
 	if c.runs(compactor) && c.Node.Settings.Compaction {
 		b.onceReady(func(ctx context.Context) { b.newCompactor(b.plane, b.plane.Settings().Limits, prefix, deps).Run(ctx) })

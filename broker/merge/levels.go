@@ -58,12 +58,12 @@ func (c *cycle) mergeUpperUnlessSettled(ctx context.Context, oldest map[partitio
 // mergeUpper merges rows of this broker's shard again, and reports whether it merged any or left any.
 func (c *cycle) mergeUpper(ctx context.Context) (again bool, err error) {
 	m := c.merger
-	shard, shards, ok := c.ring.shard(c.turn())
+	shard, shards := c.ring.shard(c.turn())
 	deadline := m.worker.Clock.Now().Add(upperBudget)
 	before := c.swapped
-	for level := int32(1); ok && level <= 2; level++ {
+	for level := int32(1); level <= 2; level++ {
 		r := ops.FindBatchesToMergeRequest{
-			Level: level, Shard: shard, Shards: shards, ByPosition: c.ring.ranges > 0, MaxTimestamp: c.maxCommitMs,
+			Level: level, Shard: shard, Shards: shards, ByPosition: true, MaxTimestamp: c.maxCommitMs,
 		}
 		if complete, err := c.mergeLevel(ctx, r, deadline); err != nil || !complete {
 			return true, err
@@ -94,7 +94,7 @@ func (c *cycle) planLevel(ctx context.Context, r ops.FindBatchesToMergeRequest) 
 	if err != nil {
 		return r, nil, err
 	}
-	sharing := max(r.Shards/max(c.ring.ranges, 1), 1) // shards that read one window of level 0
+	sharing := max(r.Shards/c.ring.ranges, 1) // shards that read one window of level 0
 	if depth := summary.sweepDepth(c.merger.sizes.window, sharing); r.Level == 1 && depth > 0 {
 		cut, err := c.findCut(ctx, r, depth)
 		if err != nil || cut > 0 {

@@ -31,7 +31,6 @@ func TestMergingCopiesOnlyWhereItPays(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t, 1, nil)
-			w.SetLevel(ops.MergeRangesLevel)
 			w.alter(mergetest.Topic, "t", 1, c.config)
 			for i := range 2 * sweepFiles {
 				w.Commit([]int{c.size / 10, c.size, 19 * c.size / 10}[i%3], 0)

@@ -10,13 +10,20 @@ import (
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/broker/merge/internal/rewrite"
 	"github.com/cpnode/cpnode/internal/base/lograte"
-	"github.com/cpnode/cpnode/internal/optional"
 	"github.com/cpnode/cpnode/objectstore"
+	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/worker"
 )
 
-// ControlPlane is what every worker needs to swap rows: MergeBatches and IsSafeToDeleteFile.
-type ControlPlane = rewrite.ControlPlane
+// ControlPlane is what a Merger needs of the control plane to swap rows and to reclaim dead bytes.
+type ControlPlane interface {
+	rewrite.ControlPlane
+	FindFilesToReclaim(context.Context, *ops.FindFilesToReclaimRequest, ...api.Option) (*ops.FindFilesToReclaimResponse, error)
+	FindBatchesInFile(context.Context, *ops.FindBatchesInFileRequest, ...api.Option) (*ops.FindBatchesInFileResponse, error)
+	MoveBatches(context.Context, *ops.MoveBatchesRequest, ...api.Option) (*ops.MoveBatchesResponse, error)
+	IndexFiles(context.Context, *ops.IndexFilesRequest, ...api.Option) (*ops.IndexFilesResponse, error)
+	Settings() ops.Settings
+}
 
 // StateReader calls a function with this node's state, as a stale read.
 type StateReader = rewrite.StateReader
@@ -29,7 +36,6 @@ type SharedPlane interface {
 
 var (
 	_ SharedPlane = (*api.Embedded)(nil)
-	_ SharedPlane = (*api.Client)(nil)
 	_ SharedPlane = (*api.Remote)(nil)
 )
 
@@ -92,43 +98,34 @@ func (t *Totals) add(more Totals) {
 // begin with. Objects with that prefix and those of cpnode's brokers (ops.IsBrokerKey) hold record
 // batches; rows in others are left alone.
 func New(config Config, plane ControlPlane, state StateReader, objects objectstore.Store, prefix func() string, deps worker.Deps) *Merger {
-	check := optional.NewCheck(plane)
-	m := newMerger(config, plane, check, objects, prefix, deps)
-	m.planner = newStatePlanner(check, state)
-	rewrite.ReportMissing(m.worker, check)
+	m := newMerger(config, plane, objects, prefix, deps)
+	m.planner = statePlanner{state, plane.Settings().Limits}
 	return m
 }
 
 // NewShared makes the Merger of the broker that is registered for nodeID. Its Run shares the work
 // with the other brokers in service, each of which should run one. The rest is as for New.
+//
+// A stateless broker passes Lag to [api.Remote.ReportMergeLag], because the leader may have no merger from which to learn the lag.
 func NewShared(config Config, plane SharedPlane, nodeID string, objects objectstore.Store, prefix func() string, deps worker.Deps) *Merger {
-	check := optional.NewCheck(plane)
-	m := newMerger(config, plane, check, objects, prefix, deps)
+	m := newMerger(config, plane, objects, prefix, deps)
 	m.planner = plane
 	m.nodeID = nodeID
-	rewrite.ReportMissing(m.worker, check)
 	return m
 }
 
-// newMerger returns a Merger without its planner. It takes the caller's own plane, since a wrapper would hide its optional methods.
-func newMerger(config Config, plane ControlPlane, check *optional.Check, objects objectstore.Store, prefix func() string,
-	deps worker.Deps,
-) *Merger {
+// newMerger returns a Merger without its planner.
+func newMerger(config Config, plane ControlPlane, objects objectstore.Store, prefix func() string, deps worker.Deps) *Merger {
 	names := worker.Metrics{Prefix: "merger", Registerer: deps.Registerer}
 	w := worker.New("merger", names, deps)
 	m := &Merger{
-		worker: w, prefix: prefix, swapper: rewrite.NewSwapper(w, plane, check, objects, prefix, "merged"),
+		worker: w, prefix: prefix, swapper: rewrite.NewSwapper(w, plane, objects, prefix, "merged"),
 		config: config, sizes: defaultSizes,
 		logLimiter: lograte.Lines{For: time.Minute}, takeover: takeover{skipped: map[string]time.Time{}},
 	}
 	m.reclaimer.deferred = map[int64]deferral{}
-	m.reclaimer.plane, _ = optional.As[ReclaimPlane](check, "reclaiming dead bytes (merge.ReclaimPlane)")
+	m.reclaimer.plane = plane
 	m.metrics = newMetrics(names, m.Lag)
-	// Only the plane of a broker without disks has this method, so its absence is not logged. The leader may have no merger of its own
-	// from which to learn the lag.
-	if remote, ok := plane.(interface{ ReportMergeLag(func() time.Duration) }); ok {
-		remote.ReportMergeLag(m.Lag)
-	}
 	m.transfer = rewrite.NewTransfer(objects, m.metrics.gets, m.metrics.read)
 	return m
 }
@@ -139,7 +136,6 @@ type cycle struct {
 	maxCommitMs int64 // Unix ms: later commits are too young
 	ring        ring
 	maxItems    int
-	canReclaim  bool
 
 	ownRange   partitionRange // this broker's at level 0
 	owners     ring           // of ownRange

@@ -12,7 +12,6 @@ import (
 	"github.com/cpnode/cpnode/broker/merge/internal/mergetest"
 	"github.com/cpnode/cpnode/broker/merge/internal/rewrite"
 	"github.com/cpnode/cpnode/internal/kafka/recordbatch"
-	"github.com/cpnode/cpnode/internal/optional"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
@@ -155,7 +154,7 @@ func TestSmallLimitsOnlyTakeMoreRequests(t *testing.T) {
 		w.Commit(100, 0, 1, 2, 3, 4, 5, 6, 7, 8, 9)
 	}
 	w.Clock.Advance(time.Hour)
-	w.merger.planner = newStatePlanner(optional.NewCheck(limited{w}), w.Read)
+	w.merger.planner = statePlanner{w.Read, limited{w}.Settings().Limits}
 	totals := w.once()
 	require.GreaterOrEqual(t, 4*totals.Objects, totals.Merged)
 	require.Less(t, w.RowsOfLevel(0), int64(10*sweepFiles))
@@ -272,3 +271,6 @@ func TestConfigNamesTheField(t *testing.T) {
 		require.ErrorContains(t, c.Validate(), field+": ")
 	}
 }
+
+// planner returns a planner that reads the world's state.
+func (w *world) planner() statePlanner { return statePlanner{w.Read, w.Settings().Limits} }

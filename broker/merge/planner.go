@@ -11,7 +11,6 @@ import (
 
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/broker/merge/internal/rewrite"
-	"github.com/cpnode/cpnode/internal/optional"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 )
@@ -26,13 +25,6 @@ type Planner interface {
 type statePlanner struct {
 	state  StateReader
 	limits ops.Limits
-}
-
-func newStatePlanner(check *optional.Check, state StateReader) statePlanner {
-	if node, ok := optional.As[interface{ Settings() ops.Settings }](check, "configured limits (Settings)"); ok {
-		return statePlanner{state, node.Settings().Limits}
-	}
-	return statePlanner{state, ops.DefaultLimits()}
 }
 
 func (p statePlanner) FindBatchesToMerge(
@@ -54,8 +46,7 @@ func query[Response any](ctx context.Context, p statePlanner, q ops.Query) (resp
 	return response, err
 }
 
-// readOptions allow a stale read that includes this merger's own swaps. The read must not go to the leader, which may run an
-// earlier release that lacks the operation.
+// readOptions allow a stale read that includes this merger's own swaps.
 func (m *Merger) readOptions() []api.Option {
 	return []api.Option{api.Stale(), api.MaxStaleness(rewrite.MaxStaleness), api.MinIndex(m.swapIndex.Load())}
 }
@@ -113,11 +104,10 @@ func (c *cycle) findOldest(ctx context.Context, self string) (oldest map[partiti
 			c.partitions = 0
 			c.ring = newRing(page.NodeIDs, self, page.Ranges)
 			c.maxItems = int(page.MaxItems)
-			c.canReclaim = page.Ranges > 0 // the same feature level brought both
 		}
 		for i := range page.Partitions {
 			p := &page.Partitions[i]
-			s := rangeOf(p, max(c.ring.ranges, 1))
+			s := rangeOf(p, c.ring.ranges)
 			file := p.Batches[0].FileID
 			oldest[s] = min(cmp.Or(oldest[s], file), file)
 			at := p.Batches[0].LogAppendTimestamp

@@ -15,7 +15,7 @@ type partitionRange struct{ index, of int32 }
 // allPartitions is the whole line.
 var allPartitions = partitionRange{0, 1}
 
-// narrow limits a listing to the range. A control plane that has reported no ranges is never asked for one.
+// narrow limits a listing to the range.
 func (s partitionRange) narrow(r ops.FindBatchesToMergeRequest) ops.FindBatchesToMergeRequest {
 	if s.of > 1 {
 		r.Shard = s.index

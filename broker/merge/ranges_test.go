@@ -1,7 +1,6 @@
 package merge
 
 import (
-	"context"
 	"fmt"
 	"slices"
 	"testing"
@@ -10,7 +9,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus/testutil"
 	"github.com/stretchr/testify/require"
 
-	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/broker/merge/internal/mergetest"
 	"github.com/cpnode/cpnode/internal/kafka/placement"
 	"github.com/cpnode/cpnode/ops"
@@ -19,7 +17,6 @@ import (
 // newZones is a cluster that merges by ranges, with so many brokers in each zone.
 func newZones(t *testing.T, sizes ...int) *cluster {
 	c := newCluster(t, 0)
-	c.SetLevel(ops.MergeRangesLevel)
 	for zone, size := range sizes {
 		for range size {
 			c.join(fmt.Sprint("zone-", zone))
@@ -184,43 +181,6 @@ func TestATrickleOfAnotherRangeIsLeftToItsBroker(t *testing.T) {
 	})
 	require.Zero(t, bytesWritten(c.mergers[0].metrics))
 	require.Positive(t, bytesWritten(c.mergers[1].metrics))
-}
-
-// Brokers of 0.3.0 go by the order of ids, by time slots over all partitions, and by at most eight shards.
-func TestRangesWaitForTheFeatureLevel(t *testing.T) {
-	c := newZones(t, 5, 5)
-	c.SetLevel(ops.MergeRangesLevel - 1)
-	look := &cycle{merger: c.mergers[7], maxCommitMs: 1}
-	_, _, err := look.findWork(t.Context(), "node-7")
-	require.NoError(t, err)
-	require.Equal(t, allPartitions, look.ownRange)
-	require.Equal(t, 7, look.owners.self)
-	require.Len(t, look.owners.nodes, 10)
-	_, shards, _ := look.ring.shard(0)
-	require.EqualValues(t, maxShards, shards)
-}
-
-// A broker of 0.3.0 that is no node may outlast the upgrade.
-func TestABrokerThatKnowsNoRangesOnlyRepeatsWork(t *testing.T) {
-	c := newZones(t, 2, 2)
-	c.mergers[1].planner = withoutRanges{c.mergers[1].planner}
-	c.run(6, thin(2))
-	c.run(8, nil)
-	c.requireMerged()
-	sources, _ := c.Bucket.Counts()
-	require.LessOrEqual(t, sources, 2*c.Commits)
-}
-
-type withoutRanges struct{ Planner }
-
-func (p withoutRanges) FindBatchesToMerge(
-	ctx context.Context, r *ops.FindBatchesToMergeRequest, _ ...api.Option,
-) (*ops.FindBatchesToMergeResponse, error) {
-	page, err := p.Planner.FindBatchesToMerge(ctx, r)
-	if err == nil {
-		page.Ranges = 0
-	}
-	return page, err
 }
 
 // Behind a load balancer every object has a little of every range.

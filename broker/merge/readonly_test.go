@@ -9,7 +9,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/cpnode/cpnode/broker/merge/internal/mergetest"
-	"github.com/cpnode/cpnode/internal/optional"
 )
 
 var errReadOnly = errors.New("read-only")
@@ -25,7 +24,7 @@ func TestWorkersPauseInAReadOnlyCluster(t *testing.T) {
 	w := newCompacted(t, 1, 1<<20, nil)
 	w.Send(mergetest.SendOptions{}, mergetest.Put("a", "1"), mergetest.Put("a", "2"))
 	w.Clock.Advance(time.Hour)
-	plane, index := readOnlyPlane{w, newStatePlanner(optional.NewCheck(w), w.Read)}, w.Index
+	plane, index := readOnlyPlane{w, w.planner()}, w.Index
 	compactor := NewCompactor(DefaultCompactConfig(), plane, w.Bucket, w.KeyPrefix, w.Deps())
 	merger := New(DefaultConfig(), plane, w.Read, w.Bucket, w.KeyPrefix, w.Deps())
 	gatherer := NewGatherer(DefaultGatherConfig(), plane, w.Read, w.Bucket, w.KeyPrefix, w.Deps())

@@ -6,23 +6,8 @@ import (
 	"maps"
 	"time"
 
-	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
-)
-
-// ReclaimPlane is what a Merger needs of the control plane to reclaim dead bytes. With one that lacks it, it only merges.
-type ReclaimPlane interface {
-	FindFilesToReclaim(context.Context, *ops.FindFilesToReclaimRequest, ...api.Option) (*ops.FindFilesToReclaimResponse, error)
-	FindBatchesInFile(context.Context, *ops.FindBatchesInFileRequest, ...api.Option) (*ops.FindBatchesInFileResponse, error)
-	MoveBatches(context.Context, *ops.MoveBatchesRequest, ...api.Option) (*ops.MoveBatchesResponse, error)
-	IndexFiles(context.Context, *ops.IndexFilesRequest, ...api.Option) (*ops.IndexFilesResponse, error)
-}
-
-var (
-	_ ReclaimPlane = (*api.Embedded)(nil)
-	_ ReclaimPlane = (*api.Client)(nil)
-	_ ReclaimPlane = (*api.Remote)(nil)
 )
 
 const (
@@ -41,7 +26,7 @@ const (
 
 // reclaimer is what a Merger keeps between cycles for reclaiming.
 type reclaimer struct {
-	plane    ReclaimPlane
+	plane    ControlPlane
 	after    [store.MostlyLive + 1]string // where each class goes on
 	deferred map[int64]deferral           // by file id
 }
@@ -67,16 +52,13 @@ type reclaim struct {
 // reclaimShare does this broker's part, and reports whether it has left any for lack of time.
 func (c *cycle) reclaimShare(ctx context.Context, onRequest bool) (more bool, err error) {
 	m := c.merger
-	if m.reclaimer.plane == nil || !c.canReclaim {
-		return false, nil
-	}
 	now := m.worker.Clock.Now()
 	r := &reclaim{cycle: c, reclaimer: &m.reclaimer, now: now, deadline: now.Add(upperBudget), onRequest: onRequest}
 	r.forgetDeferred()
 	if onRequest {
 		clear(r.after[:])
 	}
-	shard, shards, _ := c.ring.shard(c.turn())
+	shard, shards := c.ring.shard(c.turn())
 	for class := store.MostlyDead; class <= store.MostlyLive && err == nil; class++ {
 		err = r.scanClass(ctx, ops.FindFilesToReclaimRequest{Class: int32(class), KeyPrefix: m.prefix(), Shard: shard, Shards: shards})
 		more = more || r.after[class] != ""

@@ -13,7 +13,6 @@ import (
 
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/broker/merge/internal/mergetest"
-	"github.com/cpnode/cpnode/internal/optional"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
@@ -22,14 +21,14 @@ import (
 func (w *world) FindFilesToReclaim(
 	ctx context.Context, r *ops.FindFilesToReclaimRequest, _ ...api.Option,
 ) (*ops.FindFilesToReclaimResponse, error) {
-	return query[ops.FindFilesToReclaimResponse](ctx, newStatePlanner(optional.NewCheck(w), w.Read), r)
+	return query[ops.FindFilesToReclaimResponse](ctx, w.planner(), r)
 }
 
 func (w *world) FindBatchesInFile(
 	ctx context.Context, r *ops.FindBatchesInFileRequest, _ ...api.Option,
 ) (*ops.FindBatchesInFileResponse, error) {
 	w.filesRead++
-	return query[ops.FindBatchesInFileResponse](ctx, newStatePlanner(optional.NewCheck(w), w.Read), r)
+	return query[ops.FindBatchesInFileResponse](ctx, w.planner(), r)
 }
 
 func (w *world) MoveBatches(_ context.Context, r *ops.MoveBatchesRequest, _ ...api.Option) (*ops.MoveBatchesResponse, error) {
@@ -44,10 +43,12 @@ func (w *world) IndexFiles(_ context.Context, r *ops.IndexFilesRequest, _ ...api
 	return response, err
 }
 
-// newReclaiming is a world at the feature level of reclaiming, with all sizes divided by scale.
+// unindexedLevel is the last feature level at which files were stored without the count of their live bytes.
+const unindexedLevel = 7
+
+// newReclaiming is a world with all sizes divided by scale.
 func newReclaiming(t *testing.T, partitions int, maxDeadAge time.Duration) *world {
 	w := newWorld(t, partitions, func(c *Config) { c.MaxDeadAge = maxDeadAge })
-	w.SetLevel(ops.ReclaimLevel)
 	w.scaleDown()
 	return w
 }
@@ -137,7 +138,7 @@ func TestTheBucketShrinksToItsLiveBytes(t *testing.T) {
 	for _, c := range []struct {
 		keptOfTen int
 		level     uint64 // at which the data is written
-	}{{1, ops.ReclaimLevel}, {6, ops.ReclaimLevel}, {7, ops.ReclaimLevel}, {9, ops.ReclaimLevel}, {1, ops.ReclaimLevel - 1}} {
+	}{{1, ops.FeatureLevel}, {6, ops.FeatureLevel}, {7, ops.FeatureLevel}, {9, ops.FeatureLevel}, {1, unindexedLevel}} {
 		t.Run(fmt.Sprint(c), func(t *testing.T) {
 			w := newReclaiming(t, 100, 0)
 			w.SetLevel(c.level)
@@ -147,7 +148,7 @@ func TestTheBucketShrinksToItsLiveBytes(t *testing.T) {
 					w.deleteBelow(-1, p)
 				}
 			}
-			w.SetLevel(ops.ReclaimLevel)
+			w.SetLevel(ops.FeatureLevel)
 			copied := w.pass(reclaimWindow)
 			bucket, known := w.storage()
 			require.EqualValues(t, c.keptOfTen*10*99*1000, known.Live)
@@ -220,7 +221,6 @@ func TestLifetimesAreKeptApart(t *testing.T) {
 
 func TestCompactedObjectsAreReclaimed(t *testing.T) {
 	w := newCompacted(t, 10, 1<<20, nil)
-	w.SetLevel(ops.ReclaimLevel)
 	write := func(from int32, value string) {
 		for p := from; p < 10; p++ {
 			w.Send(mergetest.SendOptions{Partition: p}, mergetest.Put("key", strings.Repeat(value, 1000)),
@@ -269,10 +269,10 @@ func TestNoDeadByteOutstaysTheBound(t *testing.T) {
 			w.deleteBelow(1, 0)
 		},
 		"before the upgrade": func(w *compacted) {
-			w.SetLevel(ops.ReclaimLevel - 1)
+			w.SetLevel(unindexedLevel)
 			w.Send(mergetest.SendOptions{}, mergetest.Put("a", "SECRET"), filler)
 			w.deleteBelow(1, 0)
-			w.SetLevel(ops.ReclaimLevel)
+			w.SetLevel(ops.FeatureLevel)
 		},
 		"a rejected batch": func(w *compacted) {
 			content := append(mergetest.RecordBatch(0, 10_000), "SECRET"...)
@@ -300,7 +300,6 @@ func TestNoDeadByteOutstaysTheBound(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newCompacted(t, 2, 1<<20, nil)
-			w.SetLevel(ops.ReclaimLevel)
 			w.merger.config.MaxDeadAge = maxDeadAge
 			began := w.Clock.Now()
 			erase(w)
@@ -319,7 +318,6 @@ func TestNoDeadByteOutstaysTheBound(t *testing.T) {
 func TestErasedRecordsStayInTheirAbortedTransaction(t *testing.T) {
 	for codec := range uint8(len(mergetest.Compressors)) {
 		w := newCompacted(t, 1, 1<<20, nil)
-		w.SetLevel(ops.ReclaimLevel)
 		w.merger.config.MaxDeadAge = maxDeadAge
 		w.Send(mergetest.SendOptions{}, mergetest.Put("before", "1"))
 		w.Send(mergetest.SendOptions{Transaction: "t", Codec: codec},
@@ -373,9 +371,6 @@ func TestBrokersShareTheReclaiming(t *testing.T) {
 		if p%10 > 0 {
 			c.deleteBelow(-1, p)
 		}
-	}
-	for _, m := range c.mergers {
-		m.reclaimer.plane = c.world
 	}
 	c.run(settleAges+2, nil)
 	c.clean()

@@ -13,8 +13,6 @@ const (
 	takeoverDelay = 20 * time.Second
 	// skipStalledFor is how long a broker is no longer waited for after its slot was taken over.
 	skipStalledFor = time.Minute
-	// maxShards is how many brokers work at the upper levels below ops.MergeRangesLevel.
-	maxShards = 8
 	// shardTurns is after how many intervals a shard moves on to the next broker, so that a broker
 	// that does not merge holds up no partition for long.
 	shardTurns = 6
@@ -24,18 +22,18 @@ const (
 type ring struct {
 	nodes []string
 	self  int // -1: this broker is not in service
-	// ranges is the number of ranges at level 0. It is 0 while the cluster may have brokers that do not support ranges.
+	// ranges is the number of ranges at level 0, at least 1.
 	ranges int32
 }
 
 // soleRing is the ring of a merger that does everything.
-var soleRing = ring{nodes: []string{""}}
+var soleRing = ring{nodes: []string{""}, ranges: 1}
 
 func newRing(nodes []string, self string, ranges int32) ring {
 	if self == "" || len(nodes) == 0 {
 		return soleRing
 	}
-	return ring{nodes, slices.Index(nodes, self), ranges}
+	return ring{nodes, slices.Index(nodes, self), max(ranges, 1)}
 }
 
 // ahead returns the brokers that come before this one for a time slot, the owner first. It is empty for this broker's own
@@ -47,15 +45,10 @@ func (r ring) ahead(slot int64) (nodes []string) {
 	return nodes
 }
 
-// shard is this broker's range of partitions in the turn-th interval of the epoch, if it has one.
-func (r ring) shard(turn int64) (shard, shards int32, ok bool) {
+// shard is this broker's range of partitions in the turn-th interval of the epoch.
+func (r ring) shard(turn int64) (shard, shards int32) {
 	n := int64(len(r.nodes))
-	shard = int32((int64(r.self) + turn/shardTurns) % n)
-	shards = int32(n)
-	if r.ranges == 0 {
-		shards = min(shards, maxShards)
-	}
-	return shard, shards, shard < shards
+	return int32((int64(r.self) + turn/shardTurns) % n), int32(n)
 }
 
 // takeover decides when this broker does the work of others that make no progress.

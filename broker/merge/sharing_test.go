@@ -10,7 +10,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus/testutil"
 	"github.com/stretchr/testify/require"
 
-	"github.com/cpnode/cpnode/internal/optional"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/worker"
 )
@@ -47,7 +46,7 @@ func (c *cluster) join(zone string) {
 	plane := struct {
 		ControlPlane
 		Planner
-	}{c.world, newStatePlanner(optional.NewCheck(c.world), c.Read)}
+	}{c.world, c.planner()}
 	node := fmt.Sprint("node-", len(c.mergers))
 	b := c.Do(&ops.RegisterNodeBrokerRequest{NodeID: node, IncarnationID: node, Rack: zone}).(*ops.RegisterNodeBrokerResponse)
 	c.Do(&ops.UnfenceBrokerRequest{BrokerID: b.BrokerID})

@@ -13,7 +13,6 @@ import (
 	"github.com/cpnode/cpnode/broker/merge/internal/rewrite"
 	"github.com/cpnode/cpnode/internal/base/lograte"
 	"github.com/cpnode/cpnode/internal/base/sleep"
-	"github.com/cpnode/cpnode/internal/optional"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
@@ -31,7 +30,7 @@ type ControlPlane interface {
 
 var (
 	_ ControlPlane = (*api.Embedded)(nil)
-	_ ControlPlane = (*api.Client)(nil)
+	_ ControlPlane = (*api.Remote)(nil)
 )
 
 const (
@@ -83,9 +82,7 @@ type Totals struct {
 func New(config Config, plane ControlPlane, objects objectstore.Store, prefix func() string, deps worker.Deps) *Compactor {
 	names := worker.Metrics{Prefix: "compactor", Registerer: deps.Registerer}
 	w := worker.New("compactor", names, deps)
-	check := optional.NewCheck(plane)
-	swapper := rewrite.NewSwapper(w, plane, check, objects, prefix, "compacted")
-	rewrite.ReportMissing(w, check)
+	swapper := rewrite.NewSwapper(w, plane, objects, prefix, "compacted")
 	c := &Compactor{
 		worker: w, objects: objects, prefix: prefix, swapper: swapper,
 		config: config, plane: plane, sizes: defaultSizes, logLimiter: lograte.Lines{For: time.Minute},
@@ -161,9 +158,7 @@ func (c *Compactor) findDue(ctx context.Context) (due []ops.LogToCompact, err er
 	var dirty, since int64
 	for more := true; more; more = r.After != "" {
 		page, err := c.plane.FindLogsToCompact(ctx, &r, api.Stale(), api.MaxStaleness(rewrite.MaxStaleness))
-		if ops.HasCode(err, ops.UnsupportedFeatureLevel) {
-			break
-		} else if err != nil {
+		if err != nil {
 			c.dueSince.Store(0) // others may be doing the work
 			return nil, fmt.Errorf("looking for partitions to compact: %w", err)
 		}

@@ -19,7 +19,6 @@ import (
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/broker/merge/internal/rewrite"
 	"github.com/cpnode/cpnode/internal/base/lograte"
-	"github.com/cpnode/cpnode/internal/optional"
 	"github.com/cpnode/cpnode/internal/storeio/storestall"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
@@ -88,9 +87,7 @@ func New(
 ) *Gatherer {
 	m := worker.Metrics{Prefix: "gatherer", Registerer: deps.Registerer}
 	w := worker.New("gatherer", m, deps)
-	check := optional.NewCheck(plane)
-	swapper := rewrite.NewSwapper(w, plane, check, objects, prefix, "gathered")
-	rewrite.ReportMissing(w, check)
+	swapper := rewrite.NewSwapper(w, plane, objects, prefix, "gathered")
 	return &Gatherer{
 		worker: w, objects: objects, prefix: prefix, swapper: swapper,
 		config: config, plane: plane, state: state,

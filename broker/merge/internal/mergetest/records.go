@@ -32,7 +32,6 @@ const KeepTombstones = time.Hour
 
 // EnableCompaction marks the topic for compaction, due as soon as it has a dirty record, and then applies config.
 func (w *World) EnableCompaction(config map[string]string) {
-	w.SetLevel(ops.CompactionLevel)
 	w.Configure(map[string]string{"cleanup.policy": "compact", "segment.ms": "1", "min.cleanable.dirty.ratio": "0",
 		"delete.retention.ms": fmt.Sprint(KeepTombstones.Milliseconds())})
 	w.Configure(config)

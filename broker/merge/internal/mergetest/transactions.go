@@ -12,7 +12,6 @@ import (
 
 // EnableTransactions prepares the producer of Transact.
 func (w *World) EnableTransactions() {
-	w.SetLevel(ops.TransactionsLevel)
 	request := &ops.InitProducerRequest{TransactionalID: "a", TimeoutMs: math.MaxInt32, ProducerID: -1, ProducerEpoch: -1}
 	w.transactor = *w.Do(request).(*ops.InitProducerResponse)
 }

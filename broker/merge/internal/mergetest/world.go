@@ -56,15 +56,15 @@ type World struct {
 
 // New returns a world whose topic has the given number of partitions. The state file is verified when the test ends.
 func New(t testing.TB, partitions int) *World {
-	return newWorld(t, ops.InlineLevel, ops.CreateTopic{NumPartitions: int32(partitions)})
+	return newWorld(t, ops.CreateTopic{NumPartitions: int32(partitions)})
 }
 
 // NewCopy returns a world whose topic is an unsealed copy with one partition.
 func NewCopy(t testing.TB, config map[string]string) *World {
-	return newWorld(t, ops.MigrationLevel, ops.CreateTopic{NumPartitions: 1, Config: config, SourceClusterID: "c", SourceTopicID: Topic})
+	return newWorld(t, ops.CreateTopic{NumPartitions: 1, Config: config, SourceClusterID: "c", SourceTopicID: Topic})
 }
 
-func newWorld(t testing.TB, level uint64, topic ops.CreateTopic) *World {
+func newWorld(t testing.TB, topic ops.CreateTopic) *World {
 	topic.TopicID = Topic
 	topic.TopicName = "t"
 	path := filepath.Join(t.TempDir(), "state.db")
@@ -78,7 +78,7 @@ func newWorld(t testing.TB, level uint64, topic ops.CreateTopic) *World {
 	})
 	w := &World{T: t, State: s, Objects: objectstore.NewMemory(nil), Clock: clockwork.NewFakeClockAt(time.UnixMilli(1_800_000_000_000)),
 		Written: make([]int64, topic.NumPartitions), Injected: map[string][]error{}, producers: map[string]*txnProducer{}}
-	w.SetLevel(level)
+	w.SetLevel(ops.FeatureLevel)
 	w.Do(&ops.CreateTopicsRequest{Topics: []ops.CreateTopic{topic}})
 	w.Bucket = &Bucket{Store: w.Objects, Gets: map[string]int{}}
 	return w
@@ -92,13 +92,16 @@ func (w *World) Deps() worker.Deps {
 	return worker.Deps{Clock: w.Clock, Registerer: prometheus.NewRegistry()}
 }
 
-// SetLevel sets the feature level.
+// SetLevel sets the feature level, so that a test can store data as an earlier release did.
 func (w *World) SetLevel(level uint64) {
 	require.NoError(w.T, w.State.Update(func(tx *store.WriteTx) error {
 		tx.SetFeatureLevel(level)
 		return nil
 	}))
 }
+
+// ReadOnly implements the workers' control plane.
+func (*World) ReadOnly() error { return nil }
 
 // Read is the workers' StateReader.
 func (w *World) Read(_ context.Context, fn func(*store.ReadTx) error) error { return w.State.View(fn) }

@@ -32,6 +32,8 @@ const (
 type ControlPlane interface {
 	MergeBatches(context.Context, *ops.MergeBatchesRequest, ...api.Option) (*ops.MergeBatchesResponse, error)
 	IsSafeToDeleteFile(context.Context, *ops.IsSafeToDeleteFileRequest, ...api.Option) (*ops.IsSafeToDeleteFileResponse, error)
+	// ReadOnly returns why the cluster accepts no new objects, or nil.
+	ReadOnly() error
 }
 
 // StateReader calls fn with this node's state, as a stale read.

@@ -10,7 +10,6 @@ import (
 
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/internal/base/sleep"
-	"github.com/cpnode/cpnode/internal/optional"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/worker"
@@ -20,29 +19,18 @@ import (
 type Swapper struct {
 	worker   *worker.Worker
 	plane    ControlPlane
-	readOnly interface{ ReadOnly() error } // nil if the plane lacks the method
 	objects  objectstore.Store
 	prefix   func() string
 	keys     string // what the keys of this process's objects have behind the prefix
 	objectNo int    // of cycles, of which one runs at a time
 }
 
-// NewSwapper returns a Swapper whose object keys begin with prefix and folder. It looks for the plane's optional methods with
-// check, which the caller passes to ReportMissing once it has looked for its own.
-func NewSwapper(
-	w *worker.Worker, plane ControlPlane, check *optional.Check, objects objectstore.Store, prefix func() string, folder string,
-) *Swapper {
-	readOnly, _ := optional.As[interface{ ReadOnly() error }](check, "pausing in a read-only cluster (ReadOnly)")
+// NewSwapper returns a Swapper whose object keys begin with prefix and folder.
+func NewSwapper(w *worker.Worker, plane ControlPlane, objects objectstore.Store, prefix func() string, folder string) *Swapper {
 	var process [8]byte
 	_, _ = rand.Read(process[:]) // it never fails
-	return &Swapper{worker: w, plane: plane, readOnly: readOnly, objects: objects, prefix: prefix,
+	return &Swapper{worker: w, plane: plane, objects: objects, prefix: prefix,
 		keys: fmt.Sprintf("%s/%013d-%s/", folder, w.Clock.Now().UnixMilli(), hex.EncodeToString(process[:]))}
-}
-
-// ReportMissing logs the optional methods that a worker's plane lacks.
-func ReportMissing(w *worker.Worker, check *optional.Check) {
-	check.Report(w.Logger, "the control plane is missing methods, so these features are disabled; a wrapper keeps them by embedding "+
-		"*api.Embedded or *api.Remote")
 }
 
 // NextKey returns a new object key, in the shape that ops.IsBrokerKey recognises. It is not safe for concurrent use.
@@ -73,12 +61,7 @@ func RetryUnknownOutcome[A any](ctx context.Context, s *Swapper, ask func() (A, 
 
 // ReadOnly returns why the cluster accepts no new objects, or nil. Workers then pause: they would read the same rows
 // again and again, only to fail at the put.
-func (s *Swapper) ReadOnly() error {
-	if s.readOnly == nil {
-		return nil
-	}
-	return s.readOnly.ReadOnly()
-}
+func (s *Swapper) ReadOnly() error { return s.plane.ReadOnly() }
 
 // Commit calls merge-batches, with retries.
 func (s *Swapper) Commit(ctx context.Context, r *ops.MergeBatchesRequest, opts ...api.Option) (*ops.MergeBatchesResponse, error) {

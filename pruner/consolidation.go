@@ -32,6 +32,9 @@ type Consolidation interface {
 	HighestRemoteOffsets(context.Context) ([]ops.PruneLog, error)
 	// Gone is called when the control plane does not have the partition, because it was deleted or is not yet created.
 	Gone(ops.LogRef)
+	// Refused is called when a partition's offset is beyond the end of the log. A source that caches reported offsets must drop
+	// the offset, which would otherwise hide every later, correct report.
+	Refused(ops.LogRef)
 }
 
 // ConsolidationPruner removes batches from diskless logs once tiered storage holds their records. Each request removes
@@ -40,7 +43,6 @@ type ConsolidationPruner struct {
 	worker        *worker.Worker
 	plane         LogPruner
 	source        Consolidation
-	rejections    rejectionListener // source, or nil if it lacks the method
 	switchPending func(ops.LogRef) bool
 	config        Config
 
@@ -59,24 +61,18 @@ type PruneTotals struct {
 	Refused        int64 `json:"refused"`     // partitions whose reported offset is beyond the end of the log
 }
 
-// rejectionListener is the optional method of a Consolidation that caches reported offsets. Refused tells it to drop an
-// offset that is beyond the end of the log, which would otherwise hide every later, correct report. A source without
-// such a cache loses nothing by lacking the method.
-type rejectionListener interface{ Refused(ops.LogRef) }
-
 // NewConsolidationPruner returns a pruner that prunes up to the offsets from source. It skips partitions for which
 // switchPending, which may be nil, returns true. config must be valid.
 func NewConsolidationPruner(
 	plane LogPruner, source Consolidation, switchPending func(ops.LogRef) bool, config Config, deps worker.Deps,
 ) *ConsolidationPruner {
-	rejections, _ := source.(rejectionListener)
 	if switchPending == nil {
 		switchPending = func(ops.LogRef) bool { return false }
 	}
 	m := worker.Metrics{Prefix: "consolidation_pruner", Registerer: deps.Registerer}
 	return &ConsolidationPruner{
 		worker: worker.New("consolidation-pruner", m, deps),
-		plane:  plane, source: source, rejections: rejections, switchPending: switchPending, config: config,
+		plane:  plane, source: source, switchPending: switchPending, config: config,
 		partitions: m.Gauge("partitions", "Partitions examined by the last run; 0 if this node is not the leader."),
 		blocked: m.Gauge("blocked_partitions", "Partitions that the last run skipped because remote storage may list "+
 			"records that do not belong to them: see override-switch, remote_cleaned."),
@@ -156,9 +152,7 @@ func (p *ConsolidationPruner) pruneRound(ctx context.Context, logs []ops.PruneLo
 			case ops.None:
 			case ops.OffsetOutOfRange:
 				totals.Refused++
-				if p.rejections != nil {
-					p.rejections.Refused(ref)
-				}
+				p.source.Refused(ref)
 				continue
 			default:
 				p.source.Gone(ref)

@@ -7,7 +7,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/cpnode/cpnode/api"
-	"github.com/cpnode/cpnode/internal/optional"
+	"github.com/cpnode/cpnode/broker/group"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/worker"
 )
@@ -86,22 +86,22 @@ func NewProducerExpirer(plane ExpireControlPlane, config Config, deps worker.Dep
 
 // ExpireOffsetsControlPlane is the part of the control plane that the offset expirer requires.
 type ExpireOffsetsControlPlane interface {
+	group.SubscriptionPlane
+	Settings() ops.Settings
+	ListGroups(context.Context, *ops.ListGroupsRequest, ...api.Option) (*ops.ListGroupsResponse, error)
+	ListTopics(context.Context, *ops.ListTopicsRequest, ...api.Option) (*ops.ListTopicsResponse, error)
+	GetOffsets(context.Context, *ops.GetOffsetsRequest, ...api.Option) (*ops.GetOffsetsResponse, error)
+	DeleteOffsets(context.Context, *ops.DeleteOffsetsRequest, ...api.Option) (*ops.DeleteOffsetsResponse, error)
 	ExpireOffsets(context.Context, *ops.ExpireOffsetsRequest, ...api.Option) (*ops.ExpireOffsetsResponse, error)
 }
 
-var (
-	_ ExpireOffsetsControlPlane = (*api.Embedded)(nil)
-	_ ExpireOffsetsControlPlane = (*api.Client)(nil)
-)
+var _ ExpireOffsetsControlPlane = (*api.Embedded)(nil)
 
 // NewOffsetExpirer returns an expirer of consumer groups that have been empty for OffsetsRetention, and of their offsets.
-// If plane has the further methods of *api.Embedded, it also expires the offsets of topics to which a group with members no
-// longer subscribes, OffsetsRetention after their commit; otherwise it logs a warning. config must be valid.
+// It also expires the offsets of topics to which a group with members no longer subscribes, OffsetsRetention after their
+// commit. config must be valid.
 func NewOffsetExpirer(plane ExpireOffsetsControlPlane, config Config, deps worker.Deps) *Expirer {
-	check := optional.NewCheck(plane)
-	subscriptions, _ := optional.As[subscriptionsPlane](check,
-		"expiring the offsets of unsubscribed topics (ListGroups, GetOffsets, DeleteOffsets, Settings and others)")
-	e := newExpirer("offset-expirer", "offsets", config.ExpireOffsetsInterval, deps, func(now time.Time) expireStep {
+	return newExpirer("offset-expirer", "offsets", config.ExpireOffsetsInterval, deps, func(now time.Time) expireStep {
 		r := ops.ExpireOffsetsRequest{EmptyBefore: now.Add(-config.OffsetsRetention).UnixMilli(), MaxRows: config.ExpireMaxRows}
 		ofEmptyGroups := func(ctx context.Context) (int64, bool, error) {
 			response, err := plane.ExpireOffsets(ctx, &r)
@@ -111,14 +111,9 @@ func NewOffsetExpirer(plane ExpireOffsetsControlPlane, config Config, deps worke
 			r.After = response.Next
 			return response.Offsets + response.Groups, response.Next != "", nil
 		}
-		if subscriptions == nil {
-			return ofEmptyGroups
-		}
-		unsubscribed := &unsubscribedExpiry{plane: subscriptions, committedBefore: r.EmptyBefore}
+		unsubscribed := &unsubscribedExpiry{plane: plane, committedBefore: r.EmptyBefore}
 		return chainSteps(ofEmptyGroups, unsubscribed.expirePage)
 	})
-	check.Report(e.worker.Logger, missingMethods)
-	return e
 }
 
 // NewFenceExpirer returns an expirer of fences on object keys whose time has passed. config must be valid.

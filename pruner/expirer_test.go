@@ -106,7 +106,10 @@ func TestExpireReplays(t *testing.T) {
 }
 
 // pages answers as many requests, each with where the next goes on.
-type pages struct{ asked []ops.ExpireOffsetsRequest }
+type pages struct {
+	ExpireOffsetsControlPlane
+	asked []ops.ExpireOffsetsRequest
+}
 
 func (p *pages) ExpireOffsets(_ context.Context, r *ops.ExpireOffsetsRequest, _ ...api.Option) (*ops.ExpireOffsetsResponse, error) {
 	p.asked = append(p.asked, *r)
@@ -118,7 +121,8 @@ func (p *pages) ExpireOffsets(_ context.Context, r *ops.ExpireOffsetsRequest, _ 
 
 // A cycle goes on until all was looked at, under the time at which it began.
 func TestExpireOffsets(t *testing.T) {
-	c, plane := newCluster(t), &pages{}
+	c := newCluster(t)
+	plane := &pages{ExpireOffsetsControlPlane: c}
 	config := expireConfig()
 	config.OffsetsRetention = time.Hour
 	totals, err := NewOffsetExpirer(plane, config, c.deps).RunOnce(t.Context())

@@ -8,7 +8,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/cpnode/cpnode/api"
-	"github.com/cpnode/cpnode/internal/optional"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/worker"
 )
@@ -18,6 +17,7 @@ type RetentionControlPlane interface {
 	ListTopics(context.Context, *ops.ListTopicsRequest, ...api.Option) (*ops.ListTopicsResponse, error)
 	DescribeTopic(context.Context, *ops.DescribeTopicRequest, ...api.Option) (*ops.DescribeTopicResponse, error)
 	EnforceRetention(context.Context, *ops.EnforceRetentionRequest, ...api.Option) (*ops.EnforceRetentionResponse, error)
+	GetLogInfo(context.Context, *ops.GetLogInfoRequest, ...api.Option) (*ops.GetLogInfoResponse, error)
 }
 
 var (
@@ -33,10 +33,6 @@ type RetentionEnforcer struct {
 	plane  RetentionControlPlane
 	config Config
 
-	// These are the optional methods of plane. Each is nil if plane lacks it.
-	levels featureLevelReader
-	logs   logReader
-
 	// earliestDueMs is when the earliest check in Run's schedule is due, in Unix ms, or 0 if there is none.
 	earliestDueMs atomic.Int64
 
@@ -51,27 +47,21 @@ type RetentionTotals struct {
 	BytesDeleted   int64 `json:"bytes_deleted"`
 }
 
-// NewRetentionEnforcer returns an enforcer that does nothing until Run or RunOnce is called. It logs a warning if plane
-// lacks an optional method, FeatureLevel or GetLogInfo. config must be valid.
+// NewRetentionEnforcer returns an enforcer that does nothing until Run or RunOnce is called. config must be valid.
 func NewRetentionEnforcer(plane RetentionControlPlane, config Config, deps worker.Deps) *RetentionEnforcer {
 	m := worker.Metrics{Prefix: "retention_enforcer", Registerer: deps.Registerer}
 	e := &RetentionEnforcer{
 		worker: worker.New("retention-enforcer", m, deps),
 		plane:  plane, config: config,
 		partitions: m.Gauge("partitions", "Partitions scheduled for retention; 0 if this node is not the leader."),
-		tiered: m.Gauge("tiered_partitions", "Scheduled partitions that have older records in another tier. From feature "+
-			"level 3, their leaders enforce retention instead of this worker."),
+		tiered: m.Gauge("tiered_partitions", "Scheduled partitions that have older records in another tier. "+
+			"Their leaders enforce retention instead of this worker."),
 		capped: m.Counter("capped_turns_total",
 			"Retention runs on a partition that reached the batch limit; the next run follows shortly."),
 		batches: m.Counter("deleted_batches_total", "Batches removed."),
 		bytes:   m.Counter("deleted_bytes_total", "Size of batches removed."),
 	}
 	m.GaugeFunc("schedule_lag_seconds", "How long the most overdue partition has waited for retention; 0 if none is overdue.", e.lagSeconds)
-	check := optional.NewCheck(plane)
-	e.levels, _ = optional.As[featureLevelReader](check,
-		"avoiding a rejected request for each check below feature level 7 (FeatureLevel)")
-	e.logs, _ = optional.As[logReader](check, "the metric of partitions with older records in another tier (GetLogInfo)")
-	check.Report(e.worker.Logger, missingMethods)
 	return e
 }
 
@@ -171,12 +161,12 @@ func (e *RetentionEnforcer) enforceDue(ctx context.Context, s *schedule, now tim
 // enforce sends one request for the checks in due. If it succeeds, enforce zeroes those elements of due, and schedules
 // the next check of each partition that still exists.
 func (e *RetentionEnforcer) enforce(ctx context.Context, s *schedule, due []retentionCheck, totals *RetentionTotals) error {
-	request := ops.EnforceRetentionRequest{MaxBatchesPerRequest: e.config.RetentionMaxBatches}
+	request := ops.EnforceRetentionRequest{MaxBatchesPerRequest: e.config.RetentionMaxBatches, KeepAtLeast: true}
 	for _, t := range due {
 		request.Requests = append(request.Requests, ops.EnforceRetention{TopicID: t.topic.id, Partition: t.partition,
 			RetentionBytes: t.topic.policy.bytes, RetentionMs: t.topic.policy.ms})
 	}
-	response, err := e.requestRetention(ctx, request)
+	response, err := e.plane.EnforceRetention(ctx, &request)
 	if err != nil {
 		return err
 	}
@@ -200,42 +190,14 @@ func (e *RetentionEnforcer) enforce(ctx context.Context, s *schedule, due []rete
 	return nil
 }
 
-// requestRetention sends the request with KeepAtLeast, Kafka's meaning of retention.bytes, if the cluster's feature level
-// supports it, and otherwise without. If the level is unknown it tries KeepAtLeast first, and falls back when that is
-// rejected as unsupported or, by earlier releases, as an unknown field.
-func (e *RetentionEnforcer) requestRetention(
-	ctx context.Context, request ops.EnforceRetentionRequest,
-) (*ops.EnforceRetentionResponse, error) {
-	if e.levels == nil || e.levels.FeatureLevel() >= ops.RetentionLevel {
-		atLeast := request
-		atLeast.KeepAtLeast = true
-		response, err := e.plane.EnforceRetention(ctx, &atLeast)
-		if !ops.HasCode(err, ops.UnsupportedFeatureLevel, ops.InvalidRequest) {
-			return response, err
-		}
-	}
-	return e.plane.EnforceRetention(ctx, &request)
-}
-
-// featureLevelReader is the optional method of a control plane that knows the cluster's feature level without a request.
-type featureLevelReader interface{ FeatureLevel() uint64 }
-
-// logReader is the optional method of a control plane that returns where a log begins in each tier.
-type logReader interface {
-	GetLogInfo(context.Context, *ops.GetLogInfoRequest, ...api.Option) (*ops.GetLogInfoResponse, error)
-}
-
 // updateTiered records which of the partitions have older records in another tier. Only a metric depends on it, so
 // after an error the previous values are kept.
 func (e *RetentionEnforcer) updateTiered(ctx context.Context, due []retentionCheck) {
-	if e.logs == nil {
-		return
-	}
 	request := ops.GetLogInfoRequest{}
 	for _, t := range due {
 		request.Requests = append(request.Requests, ops.LogRef{TopicID: t.topic.id, Partition: t.partition})
 	}
-	response, err := e.logs.GetLogInfo(ctx, &request, api.Stale())
+	response, err := e.plane.GetLogInfo(ctx, &request, api.Stale())
 	if err != nil {
 		return
 	}

@@ -1,7 +1,6 @@
 package pruner
 
 import (
-	"context"
 	"fmt"
 	"sync/atomic"
 	"testing"
@@ -10,7 +9,6 @@ import (
 	"github.com/jonboulle/clockwork"
 	"github.com/stretchr/testify/require"
 
-	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 	"github.com/cpnode/cpnode/worker"
@@ -64,32 +62,13 @@ func TestRetentionOnce(t *testing.T) {
 	require.Equal(t, 2, c.called("enforce-retention"), "four partitions, two a request")
 }
 
-// olderPlane is a plane that cannot tell its feature level, of a cluster that refuses keep_at_least.
-type olderPlane struct {
-	RetentionControlPlane
-	refusal ops.Code
-}
-
-func (p olderPlane) EnforceRetention(ctx context.Context, r *ops.EnforceRetentionRequest, opts ...api.Option) (*ops.EnforceRetentionResponse, error) {
-	if r.KeepAtLeast {
-		return nil, ops.Errorf(p.refusal, "keep_at_least")
-	}
-	return p.RetentionControlPlane.EnforceRetention(ctx, r, opts...)
-}
-
 func TestRetentionBytesIsTheLeastThatStays(t *testing.T) {
 	c := newCluster(t)
 	c.create(1, 1, map[string]string{"retention.bytes": "150"})
-	enforced := func(plane RetentionControlPlane) int64 {
-		_, err := NewRetentionEnforcer(plane, retentionConfig(), worker.Deps{Clock: c.clock}).RunOnce(t.Context())
-		require.NoError(t, err)
-		return c.logStart(1, 0)
-	}
 	c.commit(1, 0, 4)
-	require.EqualValues(t, 20, enforced(c), "two batches of 100 bytes stay")
-	require.EqualValues(t, 30, enforced(olderPlane{c, ops.UnsupportedFeatureLevel}), "lower levels still enforce a size")
-	c.commit(1, 0, 1)
-	require.EqualValues(t, 40, enforced(olderPlane{c, ops.InvalidRequest}), "and so do earlier releases")
+	_, err := NewRetentionEnforcer(c, retentionConfig(), worker.Deps{Clock: c.clock}).RunOnce(t.Context())
+	require.NoError(t, err)
+	require.EqualValues(t, 20, c.logStart(1, 0), "two batches of 100 bytes stay")
 }
 
 // Ten expired batches and a cap of three: passes of 3, 3, 3 and 1, one soon after the

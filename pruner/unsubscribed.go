@@ -13,27 +13,13 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// subscriptionsPlane holds the optional methods of an ExpireOffsetsControlPlane that are needed to expire offsets of
-// groups that still have members.
-type subscriptionsPlane interface {
-	group.SubscriptionPlane
-	FeatureLevel() uint64
-	Settings() ops.Settings
-	ListGroups(context.Context, *ops.ListGroupsRequest, ...api.Option) (*ops.ListGroupsResponse, error)
-	ListTopics(context.Context, *ops.ListTopicsRequest, ...api.Option) (*ops.ListTopicsResponse, error)
-	GetOffsets(context.Context, *ops.GetOffsetsRequest, ...api.Option) (*ops.GetOffsetsResponse, error)
-	DeleteOffsets(context.Context, *ops.DeleteOffsetsRequest, ...api.Option) (*ops.DeleteOffsetsResponse, error)
-}
-
-var _ subscriptionsPlane = (*api.Embedded)(nil)
-
 // groupTimeout bounds the time for one group, so that a slow subscription pattern cannot block the cycle.
 const groupTimeout = 10 * time.Second
 
 // unsubscribedExpiry is one cycle of expiring the offsets of topics to which no member of their group subscribes any
 // more. The state machine cannot decide that itself, because it stores subscriptions as opaque bytes.
 type unsubscribedExpiry struct {
-	plane           subscriptionsPlane
+	plane           ExpireOffsetsControlPlane
 	committedBefore int64                    // only offsets committed before this time, in Unix ms, expire
 	after           string                   // the last group that was examined
 	names           map[store.TopicID]string // nil until they are needed
@@ -42,7 +28,7 @@ type unsubscribedExpiry struct {
 // expirePage is an expireStep that handles the next page of groups. It skips empty groups, which ExpireOffsets covers,
 // and groups that are too large or too slow to read.
 func (u *unsubscribedExpiry) expirePage(ctx context.Context) (removed int64, more bool, err error) {
-	if u.plane.FeatureLevel() < ops.GroupLifetimeLevel || u.committedBefore <= 0 {
+	if u.committedBefore <= 0 {
 		return 0, false, nil
 	}
 	page, err := u.plane.ListGroups(ctx, &ops.ListGroupsRequest{After: u.after, BrokerID: -1, Limit: 1000}, api.Stale())

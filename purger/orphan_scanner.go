@@ -46,8 +46,6 @@ type OrphanScanner struct {
 	objects objectstore.Store
 	own     *OwnOrphans // nil: nothing is deleted
 
-	status clusterStatusReader // nil if index lacks ClusterStatus
-
 	// These fields need no lock: only a cycle uses them, and cycles never overlap.
 	after          string // the last key that the current pass has listed
 	pass, lastPass ScanTotals
@@ -56,19 +54,12 @@ type OrphanScanner struct {
 	deleted        prometheus.Counter
 }
 
-// NewOrphanScanner returns a scanner that does nothing until Run or RunOnce is called. It logs a warning if index lacks the
-// method ClusterStatus, without which the scanner cannot recognize this cluster's objects.
+// NewOrphanScanner returns a scanner that does nothing until Run or RunOnce is called.
 func NewOrphanScanner(config OrphanScannerConfig, index FileIndex, objects objectstore.Store, deps worker.Deps) *OrphanScanner {
 	m := worker.Metrics{Prefix: "orphan_scanner", Registerer: deps.Registerer}
 	w := worker.New("orphan-scanner", m, deps)
-	status, ok := index.(clusterStatusReader)
-	if !ok {
-		w.Logger.Warn("the control plane is missing methods, so these features are disabled; "+
-			"a wrapper keeps them by embedding *api.Embedded",
-			"disabled", "counting and deleting orphans whose keys have this cluster's id (ClusterStatus)")
-	}
 	return &OrphanScanner{
-		worker: w, config: config, index: index, status: status, objects: objects,
+		worker: w, config: config, index: index, objects: objects,
 		orphans: m.Gauge("orphans", "Orphaned objects that were not deleted, according to the leader's last scan of the object store, "+
 			"or the current scan if it has found more. Objects written by other programs count after a day."),
 		bytes:   m.Gauge("orphan_bytes", "Size of orphaned objects."),
@@ -136,7 +127,7 @@ func (c *scanCycle) scan(ctx context.Context, part *partialListing) error {
 		c.due = c.due[:0]
 	}
 	options := OrphanOptions{ModifiedBefore: c.began.Add(-age), Found: c.classify, Progress: deleteDue}
-	f := newFinder(part, c.index, c.status, options)
+	f := newFinder(part, c.index, options)
 	err := f.lookUpObjects(ctx)
 	c.totals.Objects += f.totals.Objects
 	c.totals.MoreRemain = part.more

@@ -65,7 +65,7 @@ func TestObjectsOfOtherClustersAreNotCounted(t *testing.T) {
 		return totals
 	}
 	require.Equal(t, ScanTotals{Objects: 2, Orphans: 1, OrphanBytes: 2}, scan(w))
-	require.Equal(t, ScanTotals{Objects: 2}, scan(struct{ FileIndex }{w}), "an index that cannot name its cluster")
+	require.Equal(t, scan(w), scan(struct{ FileIndex }{w}), "a wrapper recognizes the same objects")
 }
 
 // unsorted lists the same keys whatever it is asked.

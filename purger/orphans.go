@@ -21,6 +21,7 @@ import (
 type FileIndex interface {
 	ListFiles(context.Context, *ops.ListFilesRequest, ...api.Option) (*ops.ListFilesResponse, error)
 	IsSafeToDeleteFile(context.Context, *ops.IsSafeToDeleteFileRequest, ...api.Option) (*ops.IsSafeToDeleteFileResponse, error)
+	ClusterStatus(context.Context, *api.ClusterStatusRequest, ...api.Option) (*api.ClusterStatusResponse, error)
 }
 
 var (
@@ -104,12 +105,9 @@ var tableFileKey = regexp.MustCompile(`-[0-9a-f]{32}/(metadata|data/[0-9-]+)/[0-
 // that could not be deleted is reported as a Finding with Err.
 //
 // An object is never an orphan if its key names another cluster, lies in an archive or a table, or lies below a prefix that
-// another cluster has claimed. This cluster's id comes from the index's method ClusterStatus; if the index lacks it,
-// every id counts as another cluster's. Any other object without a file is an orphan, so a shared bucket needs
-// objectstore.WithPrefix.
+// another cluster has claimed. Any other object without a file is an orphan, so a shared bucket needs objectstore.WithPrefix.
 func FindOrphans(ctx context.Context, objects objectstore.Store, index FileIndex, options OrphanOptions) (OrphanTotals, error) {
-	status, _ := index.(clusterStatusReader)
-	f := newFinder(objects, index, status, options)
+	f := newFinder(objects, index, options)
 	err := f.findNeighbours(ctx)
 	if err == nil {
 		err = f.lookUpObjects(ctx)
@@ -125,7 +123,6 @@ type finder struct {
 	OrphanOptions
 	objects objectstore.Store
 	index   FileIndex
-	status  clusterStatusReader // nil if this cluster's id cannot be read
 	totals  OrphanTotals
 
 	clusterID  string            // read when the first key names a cluster
@@ -133,8 +130,8 @@ type finder struct {
 }
 
 // newFinder returns a finder in which the callbacks that options leaves nil do nothing.
-func newFinder(objects objectstore.Store, index FileIndex, status clusterStatusReader, options OrphanOptions) *finder {
-	f := &finder{objects: objects, index: index, status: status, OrphanOptions: options}
+func newFinder(objects objectstore.Store, index FileIndex, options OrphanOptions) *finder {
+	f := &finder{objects: objects, index: index, OrphanOptions: options}
 	if f.Found == nil {
 		f.Found = func(Finding) {}
 	}

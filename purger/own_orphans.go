@@ -67,5 +67,5 @@ func (s *OrphanScanner) deleteOwn(ctx context.Context, orphans []Finding, found 
 	// Invariant: an object is deleted only after a log entry has found no file with its key and has fenced the key. A commit
 	// before that entry keeps the object, and one after it is rejected. Neither the age nor the earlier look-up makes the
 	// deletion safe: the commit of an object of any age may still be in progress.
-	return newFinder(s.objects, s.index, s.status, OrphanOptions{Delete: true, Found: found}).lookUpPage(ctx, page)
+	return newFinder(s.objects, s.index, OrphanOptions{Delete: true, Found: found}).lookUpPage(ctx, page)
 }

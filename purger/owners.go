@@ -15,16 +15,6 @@ import (
 // cluster's object.store.prefix may lie below ours.
 var clusterInKey = regexp.MustCompile(`[0-9a-f]{32}/`)
 
-// clusterStatusReader is the optional method of a FileIndex from which this cluster's id is read.
-type clusterStatusReader interface {
-	ClusterStatus(context.Context, *api.ClusterStatusRequest, ...api.Option) (*api.ClusterStatusResponse, error)
-}
-
-var (
-	_ clusterStatusReader = (*api.Embedded)(nil)
-	_ clusterStatusReader = (*api.Client)(nil)
-)
-
 // nestedClaim matches the claim of a cluster whose object.store.prefix lies below ours: its prefix, and its id. A claim is the
 // object by which a cluster records that it owns a prefix.
 var nestedClaim = regexp.MustCompile(`^(.+)` + regexp.QuoteMeta(ops.ArchivePrefix) + `owners/\d{10}-([0-9a-f]{32})$`)
@@ -77,8 +67,8 @@ func (f *finder) otherOwner(ctx context.Context, key string) (clusterID string, 
 	if at == nil {
 		return "", nil
 	}
-	if f.status != nil && f.clusterID == "" {
-		status, err := f.status.ClusterStatus(ctx, &api.ClusterStatusRequest{})
+	if f.clusterID == "" {
+		status, err := f.index.ClusterStatus(ctx, &api.ClusterStatusRequest{})
 		if err != nil {
 			return "", fmt.Errorf("reading the cluster ID: %w", err)
 		}

@@ -12,7 +12,9 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/objectstore"
+	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/registry/internal/journal"
 	"github.com/cpnode/cpnode/registry/internal/records"
 	"github.com/cpnode/cpnode/server"
@@ -49,6 +51,15 @@ func add(t *testing.T, j *journal.Journal, subjects ...string) int32 {
 	return j.Current().Version(subjects[0], 1).ID
 }
 
+// withoutRecordedIDs is a control plane that tells no broker of the ids that other brokers have recorded.
+type withoutRecordedIDs struct{ journal.Plane }
+
+func (withoutRecordedIDs) RecordSchemaID(
+	_ context.Context, r *ops.RecordSchemaIDRequest, _ ...api.Option,
+) (*ops.RecordSchemaIDResponse, error) {
+	return &ops.RecordSchemaIDResponse{HighestID: r.ID}, nil
+}
+
 func TestAnOvertakenBatchIsNotAppended(t *testing.T) {
 	t.Parallel()
 	for name, overtaking := range map[string][][]string{
@@ -57,8 +68,8 @@ func TestAnOvertakenBatchIsNotAppended(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			config := startJournalNode(t)
-			// Without RecordSchemaID, as below feature level 9, only the log can tell the slow broker that it was overtaken.
-			config.Plane = struct{ journal.Plane }{config.Plane}
+			// Without recorded ids, only the log can tell the slow broker that it was overtaken.
+			config.Plane = withoutRecordedIDs{config.Plane}
 			slow, fast := journal.New(config), journal.New(config)
 			add(t, fast, "first")
 			plans := 0

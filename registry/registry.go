@@ -27,6 +27,8 @@ const Topic = journal.Topic
 // Plane is what a registry needs of the control plane. *api.Embedded and *api.Remote implement it.
 type Plane interface {
 	DescribeTopic(context.Context, *ops.DescribeTopicRequest, ...api.Option) (*ops.DescribeTopicResponse, error)
+	ListTopics(context.Context, *ops.ListTopicsRequest, ...api.Option) (*ops.ListTopicsResponse, error)
+	RecordSchemaID(context.Context, *ops.RecordSchemaIDRequest, ...api.Option) (*ops.RecordSchemaIDResponse, error)
 	Guard() *access.Guard
 }
 

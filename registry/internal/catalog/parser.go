@@ -2,7 +2,6 @@ package catalog
 
 import (
 	"context"
-	"regexp"
 	"runtime"
 	"slices"
 
@@ -97,13 +96,8 @@ func (p *parsed) parse(source *format.Source) {
 	}
 }
 
-// plainExponent is a number such as 1e30, which 0.4.0 prints with a plus in Protobuf.
-var plainExponent = regexp.MustCompile(`\de\d`)
-
-// isCanonical reports whether 0.4.0 prints the text to store too. It compares a text with that mark without parsing it.
-func (p *parsed) isCanonical() bool {
-	return p.stored == p.printed && (p.schema.Type() != format.Protobuf || !plainExponent.MatchString(p.stored))
-}
+// isCanonical reports whether the text to store is the canonical or normalized text.
+func (p *parsed) isCanonical() bool { return p.stored == p.printed }
 
 // Resolve checks that references exist, and returns them with a number in place of Latest.
 func Resolve(x *index.Index, references []records.Reference) ([]records.Reference, error) {

@@ -8,7 +8,7 @@ import (
 	"github.com/cpnode/cpnode/registry/internal/records"
 )
 
-// Below feature level 9, only the marker has the id of a schema whose records compaction has removed.
+// In a log from below feature level 9, only the marker has the id of a schema whose records compaction has removed.
 func TestTheMarkerKeepsTheHighestID(t *testing.T) {
 	x := New()
 	for _, id := range []int32{7, 3} {

@@ -26,9 +26,12 @@ import (
 // Topic is the name of the topic. Only its partition 0 is used.
 const Topic = topicname.Schemas
 
-// Plane tells what Kafka's protocol does not: the end of the log as of now, and whether the topic is a copy.
+// Plane provides what Kafka's protocol does not: the current end of the log, whether the topic is a copy or in the trash, and the
+// highest schema id.
 type Plane interface {
 	DescribeTopic(context.Context, *ops.DescribeTopicRequest, ...api.Option) (*ops.DescribeTopicResponse, error)
+	ListTopics(context.Context, *ops.ListTopicsRequest, ...api.Option) (*ops.ListTopicsResponse, error)
+	RecordSchemaID(context.Context, *ops.RecordSchemaIDRequest, ...api.Option) (*ops.RecordSchemaIDResponse, error)
 }
 
 // Config has what a journal depends on. Only Registerer may be nil.

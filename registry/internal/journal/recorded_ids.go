@@ -5,21 +5,12 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/registry/internal/index"
 	"github.com/cpnode/cpnode/registry/internal/records"
 )
 
 // The marker goes with the topic's records if somebody deletes them. So the control plane keeps the highest id too.
-
-// idRecorder is the part of a control plane that does so.
-type idRecorder interface {
-	FeatureLevel() uint64
-	RecordSchemaID(context.Context, *ops.RecordSchemaIDRequest, ...api.Option) (*ops.RecordSchemaIDResponse, error)
-}
-
-var _, _ idRecorder = (*api.Embedded)(nil), (*api.Remote)(nil)
 
 // recordedIDs says that the control plane has the ids of an index up to highest, and that the index has those of the control plane.
 type recordedIDs struct {
@@ -37,11 +28,10 @@ func (j *Journal) RecordIDs(ctx context.Context, view *View) error {
 
 // exchangeIDs gives the control plane the highest id of a view, and the view's index that of the control plane.
 func (j *Journal) exchangeIDs(ctx context.Context, view *View) error {
-	plane, canRecord := j.config.Plane.(idRecorder)
-	if !canRecord || plane.FeatureLevel() < ops.SchemaIDsLevel || view.topic.IsZero() {
+	if view.topic.IsZero() {
 		return nil
 	}
-	response, err := plane.RecordSchemaID(ctx, &ops.RecordSchemaIDRequest{ID: view.Marker().MaxID})
+	response, err := j.config.Plane.RecordSchemaID(ctx, &ops.RecordSchemaIDRequest{ID: view.Marker().MaxID})
 	if err != nil {
 		return fmt.Errorf("cannot record the highest schema id: %w", err)
 	}

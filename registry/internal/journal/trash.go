@@ -7,18 +7,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/registry/internal/index"
 	"github.com/cpnode/cpnode/store"
 )
-
-// topicLister is the part of a control plane that shows the trash.
-type topicLister interface {
-	ListTopics(context.Context, *ops.ListTopicsRequest, ...api.Option) (*ops.ListTopicsResponse, error)
-}
-
-var _, _ topicLister = (*api.Embedded)(nil), (*api.Remote)(nil)
 
 // trashCheckInterval keeps a client that is refused in a loop from listing all topics each time.
 const trashCheckInterval = time.Second
@@ -78,13 +70,9 @@ func (j *Journal) findTrashed(ctx context.Context, view *View) (store.TopicID, e
 
 // listIncarnations returns the live and the deleted topics that have the name.
 func (j *Journal) listIncarnations(ctx context.Context) (all []ops.TopicInfo, _ error) {
-	plane, canList := j.config.Plane.(topicLister)
-	if !canList {
-		return nil, nil
-	}
 	request := &ops.ListTopicsRequest{Limit: 1000}
 	for {
-		page, err := plane.ListTopics(ctx, request)
+		page, err := j.config.Plane.ListTopics(ctx, request)
 		if err != nil {
 			return nil, err
 		}

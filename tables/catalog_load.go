@@ -22,7 +22,7 @@ const loadAction = "load-table"
 func (c *Catalog) find(r *http.Request, caller *access.Identity, action string) (*ops.TableInfo, error) {
 	name := strings.ToLower(r.PathValue("table"))
 	missing := &catalogError{http.StatusNotFound, "NoSuchTableException", fmt.Sprintf("there is no table %s.%.200s", Namespace, name)}
-	if c.plane.FeatureLevel() < ops.TablesLevel || ops.CheckTopicName(name) != nil {
+	if ops.CheckTopicName(name) != nil {
 		return nil, missing
 	}
 	request := &ops.DescribeTableRequest{Name: name}

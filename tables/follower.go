@@ -187,8 +187,3 @@ func (v *view) isWaiting() bool {
 	hasWork := v.backlog.Records > 0 || v.Version == 0
 	return v.State == ops.TableActive && hasWork
 }
-
-// hasLevel10, hasLevel11 and hasLevel12 report whether all brokers that convert tables support that feature level.
-func (f *follower) hasLevel10() bool { return f.Plane.FeatureLevel() >= ops.TableRewritesLevel }
-func (f *follower) hasLevel11() bool { return f.Plane.FeatureLevel() >= ops.TableMissesLevel }
-func (f *follower) hasLevel12() bool { return f.Plane.FeatureLevel() >= ops.TableColumnTypesLevel }

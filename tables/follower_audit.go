@@ -12,8 +12,8 @@ import (
 // predate feature level 12 (IsAudited is false), or are in gaps: offsets that the topic deleted before the table had the records. A round
 // counts new gaps, but no round runs if a gap covers all new records. A paused table's gaps are counted once the table is resumed.
 func (f *follower) isAuditDue(v *view) bool {
-	// An audit needs feature level 12, and an intact, committed version that is still current.
-	if f.table.Path == "" || f.table.Path != v.Metadata || v.Damage != "" || !f.hasLevel12() {
+	// An audit needs an intact, committed version that is still current.
+	if f.table.Path == "" || f.table.Path != v.Metadata || v.Damage != "" {
 		return false
 	}
 	hasUnseenGaps := v.State == ops.TableActive && !v.isWaiting() && convert.HasNewGaps(v.DescribeTableResponse, &f.table.Missed.Absent)

@@ -28,9 +28,6 @@ func (f *follower) commitOn(
 		change.Offsets = offsetsAfter(t, r)
 		// Only a restore or a recovery raises the lineage's leader epoch above 0.
 		change.IsClusterRestored = f.Lineage().LeaderEpoch > 0
-		if !f.hasLevel10() { // an earlier release would treat entries for removed files as corruption
-			change.Removed = nil
-		}
 		prepared, err := f.folder.Prepare(ctx, base, change)
 		if err != nil {
 			return err

@@ -112,7 +112,6 @@ func (f *follower) conversion(t *ops.DescribeTableResponse) *convert.Job {
 	return &convert.Job{
 		Plane: f.Plane, Dial: f.Dial, Registry: f.registry(), Cores: f.cores, Table: t, Folder: f.folder, Schema: f.table.Schema(),
 		Base: f.table, MaxKeys: convert.MaxKeys, Origin: iceberg.NewOrigin(t.Version+1, f.now(), f.ClusterID()),
-		HasLevel11: f.hasLevel11(), HasLevel12: f.hasLevel12(),
 	}
 }
 

@@ -59,9 +59,7 @@ func (f *follower) erase(ctx context.Context, t *ops.DescribeTableResponse) erro
 				tasks.Erasing = e.Number
 			}
 		}
-		if f.hasLevel12() {
-			tasks.BeginNamingEmptied()
-		}
+		tasks.BeginNamingEmptied()
 	}
 	served := slices.DeleteFunc(waiting.Erasures, func(e ops.TableErasure) bool { return e.Number > tasks.Erasing })
 	if len(served) == 0 {
@@ -69,7 +67,7 @@ func (f *follower) erase(ctx context.Context, t *ops.DescribeTableResponse) erro
 	}
 	search := erase.NewSearch(f.id, f.table.Schema(), served)
 	// Record the inferred columns in which erased rows had values, so that a later rewrite can drop the columns that are now empty.
-	namesEmptied := f.hasLevel12() && convert.Infers(t.Config)
+	namesEmptied := convert.Infers(t.Config)
 	if namesEmptied {
 		search.NameEmptiedColumns()
 	}

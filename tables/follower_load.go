@@ -44,7 +44,7 @@ func (f *follower) current(ctx context.Context) (*ops.DescribeTableResponse, err
 // load reads the metadata that t refers to into f.table, unless that version is already loaded. A table without a commit starts empty.
 func (f *follower) load(ctx context.Context, t *ops.DescribeTableResponse) error {
 	if t.Metadata == "" {
-		f.setLoaded(iceberg.NewTable(f.id.String(), formatVersionOf(&t.TableInfo), f.firstSchema(t)))
+		f.setLoaded(iceberg.NewTable(f.id.String(), formatVersionOf(&t.TableInfo), firstSchema(t)))
 		return nil
 	}
 	if f.state == loaded && f.table.Path == t.Metadata {
@@ -65,23 +65,13 @@ func formatVersionOf(t *ops.TableInfo) iceberg.FormatVersion {
 	return iceberg.V2
 }
 
-// firstSchema returns the schema of a new table, which depends on the table's mode and on the cluster's feature level. Each level enables
-// conversion rules that brokers of earlier releases do not support.
-func (f *follower) firstSchema(t *ops.DescribeTableResponse) *columns.Schema {
-	schema := columns.NewLegacy()
-	switch {
-	case isKeyed(&t.TableInfo):
+// firstSchema returns the schema of a new table, which depends on the table's mode.
+func firstSchema(t *ops.DescribeTableResponse) *columns.Schema {
+	schema := columns.New()
+	if isKeyed(&t.TableInfo) {
 		schema = columns.NewKeyed()
-	case f.hasLevel10():
-		schema = columns.New()
 	}
-	if f.hasLevel12() {
-		schema = schema.ForTopic(t.TopicName)
-	}
-	if f.hasLevel11() {
-		return schema.Revised()
-	}
-	return schema
+	return schema.ForTopic(t.TopicName).Revised()
 }
 
 // confirmDamage checks an error from reading the files of t. A file counts as missing or corrupt only if t is still the current version.

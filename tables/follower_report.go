@@ -80,7 +80,7 @@ func (f *follower) checkMode(t *ops.DescribeTableResponse) error {
 
 // reportSplits updates the table's Split field, which lists the split fields, to match the table's schema and configs.
 func (f *follower) reportSplits(ctx context.Context, t *ops.DescribeTableResponse) {
-	if !f.hasLevel10() || f.table.Path != t.Metadata {
+	if f.table.Path != t.Metadata {
 		return
 	}
 	var text string

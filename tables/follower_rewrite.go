@@ -22,9 +22,7 @@ func (f *follower) rewrite(ctx context.Context, t *ops.DescribeTableResponse) (e
 		tasks.RedoBelow = f.table.Current().SequenceNumber + 1
 		tasks.Rewriting = t.Rewrites
 		// This rewrite drops the columns that the erasures so far have emptied, so restart the list of such columns.
-		if job.HasLevel12 {
-			tasks.Emptied = &iceberg.Emptied{Through: tasks.Erased}
-		}
+		tasks.Emptied = &iceberg.Emptied{Through: tasks.Erased}
 		job.Schema, err = convert.BeginRewrite(ctx, job)
 		if err != nil {
 			return err
@@ -44,9 +42,7 @@ func (f *follower) rewrite(ctx context.Context, t *ops.DescribeTableResponse) (e
 		return f.confirmDamage(ctx, t, err)
 	}
 	// Count the rows that will still be missed after the rewrite.
-	if job.HasLevel11 {
-		ledger.Recount.Add(rewritten.Missed.Lasting)
-	}
+	ledger.Recount.Add(rewritten.Missed.Lasting)
 	if !result.More {
 		ledger.EndRecount()
 		tasks.RedoBelow = 0

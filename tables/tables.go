@@ -15,7 +15,6 @@
 //   - Damage, as in iceberg.Damage and a table's Damage field, means missing or corrupt files.
 //   - A table's backlog is the topic's records that are not yet in the table. The maximum lag (table.max.lag.ms) bounds their wait.
 //   - A table's folder is the table's directory in the object store. A follower's f.table is the loaded Iceberg metadata.
-//   - hasLevel10, hasLevel11 and hasLevel12 test the cluster's feature level, which rises once all members support newer formats.
 package tables
 
 import (
@@ -39,7 +38,6 @@ const (
 
 // Plane is the part of the control plane that tables need. *api.Embedded and *api.Remote implement Plane.
 type Plane interface {
-	FeatureLevel() uint64
 	FindBatches(context.Context, *ops.FindBatchesRequest, ...api.Option) (*ops.FindBatchesResponse, error)
 	ListOffsets(context.Context, *ops.ListOffsetsRequest, ...api.Option) (*ops.ListOffsetsResponse, error)
 	ListTopics(context.Context, *ops.ListTopicsRequest, ...api.Option) (*ops.ListTopicsResponse, error)
@@ -50,11 +48,8 @@ type Plane interface {
 	ReportTable(context.Context, *ops.ReportTableRequest, ...api.Option) (*ops.ReportTableResponse, error)
 }
 
-// list returns all tables, using a stale read. Below the feature level at which all nodes support the request, the list is empty.
+// list returns all tables, using a stale read.
 func list(ctx context.Context, plane Plane) (*ops.ListTablesResponse, error) {
-	if plane.FeatureLevel() < ops.TablesLevel {
-		return &ops.ListTablesResponse{}, nil
-	}
 	return plane.ListTables(ctx, &ops.ListTablesRequest{}, api.Stale())
 }
 

@@ -156,8 +156,6 @@ func awaitMetrics(t *testing.T, c *localCluster) (all families) {
 // missingPlane has one table, with missed rows.
 type missingPlane struct{ tables.Plane }
 
-func (missingPlane) FeatureLevel() uint64 { return ops.FeatureLevel }
-
 func (missingPlane) ListTables(context.Context, *ops.ListTablesRequest, ...api.Option) (*ops.ListTablesResponse, error) {
 	return &ops.ListTablesResponse{Tables: make([]ops.TableInfo, 1)}, nil
 }

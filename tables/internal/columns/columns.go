@@ -66,7 +66,7 @@ func New() *Schema { return empty(&Schema{Generation: 1}) }
 // NewKeyed is New for an upsert table.
 func NewKeyed() *Schema { return empty(&Schema{Generation: 1, IsKeyed: true}) }
 
-// NewLegacy is New for a cluster whose brokers may be of release 0.5.0.
+// NewLegacy returns the schema with which release 0.5.0 began a table. Tests use it to create legacy tables.
 func NewLegacy() *Schema { return empty(&Schema{}) }
 
 // Revised returns a copy of the schema that follows the rules of feature level 11 (see IsRevised).

@@ -83,9 +83,6 @@ func beginningOf(job *Job) (skipped int64, _ missed.Beginning) {
 // key, offsets deleted before the table was created, truncate events that were not applied, and undecoded keys that look like numbers. rows
 // is the table's row count after the round.
 func (u *upserts) recordIncomplete(result *Result, rows int64) {
-	if !u.HasLevel12 {
-		return
-	}
 	ledger := &result.Ledger
 	ledger.Absent.Keyless += u.keyless
 	ledger.Absent.Beginning = u.beginningAfter(ledger.Absent.Beginning)

@@ -65,7 +65,6 @@ func TestNoChainOfDeclarationsAndRewritesLosesAValue(t *testing.T) {
 func checkChainOfAppendTable(t *rapid.T) {
 	x := newTable(t, columns.New().Revised(), "json")
 	x.drawVersion(t)
-	x.hasLevel11 = true
 	source := &numberedJSON{t: t}
 	var numbers [][]string // by offset
 	check := func() {

@@ -20,8 +20,6 @@ func newLevel12Table(t require.TestingT, format string, isKeyed bool) *upsertTab
 		schema = columns.NewKeyed()
 	}
 	x.table = newTable(t, schema.Revised().ForTopic("orders"), format)
-	x.hasLevel11 = true
-	x.hasLevel12 = true
 	return x
 }
 
@@ -215,7 +213,6 @@ func TestARewriteCapsOnlyADecimalThatIsKnownToBeOversized(t *testing.T) {
 		x.table = newTable(t, columns.New(), "json")
 		x.send(decimalRecord(precision, 30, "150000000.25"), decimalRecord(precision, 30, "0.0000000000000000004"))
 		x.current.Schema().Find("total")[0].IsOversized = false // as release 0.6.0 has left the column
-		x.hasLevel11 = true
 		x.rewrite()
 		x.send(decimalRecord(precision, 30, "1.5"))
 		require.Equal(t, []string{want}, x.types())

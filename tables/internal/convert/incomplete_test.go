@@ -70,7 +70,6 @@ func TestLongKeysThatASchemaMayHaveDecodedAreReportedUnlessKeysAreRaw(t *testing
 
 // audit commits the ledger of an audit.
 func (x *upsertTable) audit() {
-	x.hasLevel12 = true
 	x.current.Missed = missed.Ledger{} // an earlier release has counted none of this
 	job := x.job()
 	job.Table.Version = x.version

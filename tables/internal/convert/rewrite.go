@@ -16,29 +16,27 @@ import (
 )
 
 // BeginRewrite returns the schema with which a rewrite of the job's table begins, which has both the old columns and their replacements.
-// From feature level 11, BeginRewrite first searches the files for empty columns, and for decimals with more than 38 digits.
+// BeginRewrite first searches the files for empty columns, and for decimals with more than 38 digits.
 func BeginRewrite(ctx context.Context, job *Job) (*columns.Schema, error) {
 	schema := job.Schema
 	plan := columns.Plan{
-		Plain: PlainKind(job.Table.Config), Revises: job.HasLevel11,
+		Plain: PlainKind(job.Table.Config), Revises: true,
 		Declarations: topicconfig.TableColumnTypes.Of(job.Table.Config), IsSeparate: job.Base.Missed.Written.Spellings.IsProven,
 	}
-	if job.HasLevel11 {
-		search := NewEmptySearch(job.Folder, job.Base, job.Table.Config)
-		_, err := search.Run(ctx, 0, func() bool { return false })
-		if err == nil {
-			plan.Oversized, err = findOversized(ctx, job)
-		}
-		if err != nil {
-			return nil, err
-		}
-		plan.Empty = search.Dropped()
+	search := NewEmptySearch(job.Folder, job.Base, job.Table.Config)
+	_, err := search.Run(ctx, 0, func() bool { return false })
+	if err == nil {
+		plan.Oversized, err = findOversized(ctx, job)
 	}
+	if err != nil {
+		return nil, err
+	}
+	plan.Empty = search.Dropped()
 	// The registry's schemas reveal which legacy columns belong to the same field, and which hold Kafka Connect's types.
 	if schema.IsLegacy() {
 		d := newDecoders(job)
 		d.knowsConnect = true
-		d.rules.CapsScale = job.HasLevel11
+		d.rules.CapsScale = true
 		keys, keysErr := d.typesOf(ctx, d.keySubject)
 		values, valuesErr := d.typesOf(ctx, d.valueSubject)
 		if err := errors.Join(keysErr, valuesErr); err != nil {

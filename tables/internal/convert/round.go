@@ -23,7 +23,7 @@
 //   - A Share holds a table's record batches, prefetched together with other tables' batches.
 //   - A sink turns a round's rows into files: days for an append table, and upserts for an upsert table. The methods of upserts identify a
 //     record by its index i in rows and changes. A change is the record's effect on the key's row.
-//   - HasLevel11 and HasLevel12 report the cluster's feature level. A legacy table keeps the conversion rules of release 0.5.0.
+//   - A legacy table keeps the conversion rules of release 0.5.0.
 package convert
 
 import (
@@ -72,10 +72,6 @@ type Job struct {
 	ErasureEnds []int64
 	// Share holds the records that were prefetched together with the records of other tables, or is nil.
 	Share *Share
-	// HasLevel11 means that missed rows are counted, and that a rewrite gives the table the rules of that feature level.
-	HasLevel11 bool
-	// HasLevel12 means that the ledger also counts absent records, and that erasures record the columns that they may have emptied.
-	HasLevel12 bool
 }
 
 // maxReading limits how long a round reads, so that a round whose records compress too well to fill a file does not block other tables.
@@ -142,18 +138,14 @@ func (r *round) read(ctx context.Context, conn net.Conn, cursors []*cursor, isFu
 // finish writes the round's files, and sets the result's schema and ledger.
 func (r *round) finish(ctx context.Context, result *Result) error {
 	result.Ledger = r.Base.Missed
-	if r.HasLevel12 {
-		result.Ledger.Absent = AbsentOf(r.Job)
-		result.Ledger.IsAudited = result.Ledger.IsAudited || r.Table.Version == 0
-	}
+	result.Ledger.Absent = AbsentOf(r.Job)
+	result.Ledger.IsAudited = result.Ledger.IsAudited || r.Table.Version == 0
 	err := r.sink.finish(ctx, result)
 	result.Schema = r.layout.Schema
 	r.recordSeparateSpellings(&result.Missed)
-	if r.HasLevel11 {
-		result.Ledger.Written.Add(result.Missed.Now)
-	}
+	result.Ledger.Written.Add(result.Missed.Now)
 	// A running rewrite recounts the missed rows, but does not read the files added meanwhile.
-	if r.HasLevel11 && r.Base.IsRewriting() {
+	if r.Base.IsRewriting() {
 		result.Ledger.Recount.Add(result.Missed.Lasting)
 	}
 	// confirmMisses is about failed schema lookups, not missed rows. It fails the round if an undelete could still restore the schemas.

@@ -25,14 +25,12 @@ import (
 // table is a table in memory, whose registry has the single subject orders-value.
 type table struct {
 	require.TestingT
-	ctx        context.Context
-	config     map[string]string
-	objects    objectstore.Store
-	folder     *iceberg.Folder
-	registry   *Registry
-	schemas    []map[string]any
-	hasLevel11 bool
-	hasLevel12 bool
+	ctx      context.Context
+	config   map[string]string
+	objects  objectstore.Store
+	folder   *iceberg.Folder
+	registry *Registry
+	schemas  []map[string]any
 	// subjects has the subject of each schema that is not registered under orders-value, by id.
 	subjects map[int]string
 
@@ -112,7 +110,6 @@ func (x *table) job() *Job {
 	return &Job{
 		Registry: x.registry, Cores: datafile.NewCores(1, func() uint64 { return 0 }), Table: described, Folder: x.folder,
 		Origin: iceberg.NewOrigin(x.version+1, time.Now(), "own"), Schema: x.current.Schema(), Base: x.current,
-		HasLevel11: x.hasLevel11, HasLevel12: x.hasLevel12,
 	}
 }
 

@@ -307,10 +307,8 @@ func (u *upserts) finish(ctx context.Context, result *Result) error {
 	if err := u.writeDeletes(ctx, files, result); err != nil {
 		return err
 	}
-	if u.HasLevel11 {
-		u.recordChangedKey(result, keys)
-		u.recordDroppedColumns(result, keys)
-	}
+	u.recordChangedKey(result, keys)
+	u.recordDroppedColumns(result, keys)
 	u.recordIncomplete(result, keys)
 	return nil
 }

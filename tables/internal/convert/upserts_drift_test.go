@@ -13,7 +13,6 @@ import (
 
 func newCountingTable(t *testing.T) *upsertTable {
 	x := newUpsertTable(t, "json")
-	x.hasLevel11 = true
 	return x
 }
 
@@ -101,7 +100,6 @@ func decimalRecord(precision, scale int, total string) string {
 func TestARewriteRoundsNoDecimalOfAnOrdinaryScale(t *testing.T) {
 	x := newTable(t, columns.New(), "json")
 	x.convertText(decimalRecord(38, 20, "0.11111111111111111111"))
-	x.hasLevel11 = true
 	x.rewrite()
 	require.Equal(t, []string{"total decimal(38, 20)"}, x.types())
 	require.Nil(t, x.kafka("error")[0])
@@ -115,7 +113,6 @@ func TestADecimalOfOver38DigitsKeepsThoseBeforeItsPoint(t *testing.T) {
 	require.Nil(t, x.column("total")[0])
 	require.Equal(t, []string{"total"}, x.current.Schema().CappedByRewrite())
 
-	x.hasLevel11 = true
 	x.rewrite()
 	x.convertText(record("250000000.25"))
 	require.Equal(t, []string{"total decimal(38, 18)"}, x.types())

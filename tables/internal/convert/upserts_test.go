@@ -181,7 +181,6 @@ func TestAnUpsertTableEqualsItsDatabase(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		x := newUpsertTable(t, "json")
 		x.drawVersion(t)
-		x.hasLevel12 = rapid.Bool().Draw(t, "has level 12")
 		require.NoError(t, x.round())
 		x.perResponse = rapid.IntRange(1, 8).Draw(t, "records in a response")
 		x.maxBytes = rapid.SampledFrom([]int64{1 << 10, 4 << 10, 1 << 20}).Draw(t, "bytes in a round")

@@ -82,7 +82,7 @@ func (u *upserts) followTruncations() {
 }
 
 // truncate applies truncate event i if no other source database table may have rows in this table. Otherwise the event is recorded as
-// unapplied, if the truncated source may have had rows. Below feature level 12, every truncate event is applied.
+// unapplied, if the truncated source may have had rows.
 func (u *upserts) truncate(i int32) {
 	source := u.changes[i].source
 	// Rows from below feature level 12 have unknown sources, unless the topic has Debezium's default name for this one source.
@@ -90,7 +90,7 @@ func (u *upserts) truncate(i int32) {
 	hadRows := u.sources.hasRows[source] || u.sources.hasRows[otherSources] || mayHaveOthers
 	u.sources.set(source, false)
 	switch {
-	case !u.HasLevel12 || (!u.sources.anyHasRows() && !mayHaveOthers):
+	case !u.sources.anyHasRows() && !mayHaveOthers:
 		u.truncation = u.momentOf(i)
 		u.truncates = true
 		u.sources.unapplied = nil

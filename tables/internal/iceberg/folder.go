@@ -8,7 +8,7 @@
 //     current version.
 //   - An upsert table, or keyed table, keeps only the latest row for each key.
 //   - Maintenance may still merge the files of an open manifest, but the files of a settled manifest need no more merging.
-//   - A legacy table keeps the rules of release 0.5.0, so that brokers of that release can still write the table.
+//   - A legacy table keeps the rules of release 0.5.0.
 //   - A rewind makes an earlier version current again, after files of a later version were lost.
 //   - A rewrite replaces all data files of a table. An erasure removes the rows with certain keys or values, also from earlier snapshots.
 //   - Damage is the error for a missing or corrupt file.

@@ -17,9 +17,8 @@ import (
 type Survey struct {
 	Cluster
 	ClusterID string
-	// Objects and Scrub come from the leader's status. If the leader's list has overflowed, the survey downloads everything.
+	// Objects comes from the leader's status. If the leader's list has overflowed, the survey downloads everything.
 	Objects api.ObjectsStatus
-	Scrub   api.ScrubStatus
 	// ReadsAll makes the survey download every object and table file.
 	ReadsAll bool
 	// Keys, if not empty, restricts the survey to these objects and table files, all of which are downloaded.
@@ -43,13 +42,13 @@ func (s *Survey) RunOnObjects(ctx context.Context) ([]Finding, error) { return s
 // run surveys the data objects if withObjects is set, and the tables for which isWanted returns true. A nil isWanted skips all tables.
 func (s *Survey) run(ctx context.Context, withObjects bool, isWanted func(*store.Table) bool) ([]Finding, error) {
 	// Objects that the leader has found to be lost are always downloaded. The leader reports these objects in its status response
-	// (Objects.Lost, and the first few in Scrub.First), and in the stored checkpoint.
+	// (Objects.Lost), and in the stored checkpoint.
 	scrubbed, err := readCheckpoint(ctx, s.Place.Objects, s.ClusterID)
 	if err != nil {
 		return nil, err
 	}
 	suspects := map[string]bool{}
-	for _, d := range slices.Concat(s.Objects.Lost, s.Scrub.First) {
+	for _, d := range s.Objects.Lost {
 		suspects[d.ObjectKey] = true
 	}
 	for _, f := range scrubbed.Findings {
@@ -63,9 +62,7 @@ func (s *Survey) run(ctx context.Context, withObjects bool, isWanted func(*store
 		Found:    func(n walk.Need, problem walk.Problem) { findings = append(findings, NewFinding(n, problem)) },
 	}
 	// If the leader has found more objects than these lists show, download everything.
-	hasOverflowed := scrubbed.HasMore || s.Objects.HasMore || s.Scrub.HasMore
-	isCheckpointBehind := s.Scrub.Damaged > int64(max(len(scrubbed.Findings), len(s.Objects.Lost)))
-	s.ReadsAll = s.ReadsAll || hasOverflowed || isCheckpointBehind
+	s.ReadsAll = s.ReadsAll || scrubbed.HasMore || s.Objects.HasMore
 	// ReadShare is the fraction of the examined objects to download.
 	if s.ReadsAll || len(s.Keys) > 0 {
 		examination.ReadShare = 1

@@ -108,7 +108,6 @@ func (t *Target) open(ctx context.Context, l *config.Loaded) (err error) {
 	}
 	t.ClusterID = t.Status.ClusterID
 	t.Objects = t.Status.Objects
-	t.Scrub = t.Status.Scrub
 	t.Location = storelocation.Of(l.ObjectStore)
 	return t.checkIsOwn(ctx, t.Location)
 }

@@ -35,7 +35,7 @@ func (r *running) scaling(ctx context.Context) {
 	r.Cluster.DrainTime = 2 * time.Second
 	var lasting []kafka.Broker // they come and go like the others, and run at the end
 	for i, b := range r.fleet.slots[:len(kafka.Zones)] {
-		lasting = append(lasting, kafka.Broker{Node: b.ID, Addr: b.KafkaAddr, Zone: zoneOf(i), MayBeOld: r.Options.Old != ""})
+		lasting = append(lasting, kafka.Broker{Node: b.ID, Addr: b.KafkaAddr, Zone: zoneOf(i)})
 	}
 	load := must.Get(r.clients.Start(ctx, lasting))
 	stop := r.loadLatencies(ctx)

@@ -16,7 +16,6 @@ import (
 // Broker is a node that serves Kafka's clients.
 type Broker struct {
 	Node, Addr, Zone string
-	MayBeOld         bool // it may run release 0.3.0
 }
 
 // Zones are those of the brokers under a Load.

@@ -32,9 +32,6 @@ func (d *direct) sendAsNewcomer(ctx context.Context, topic topicRef, writer stri
 	ctx, cancel := context.WithTimeout(ctx, askFor)
 	defer cancel()
 	initRequest := &kmsg.InitProducerIDRequest{}
-	if d.MayBeOld { // that release gives all such producers the same ID
-		initRequest = kmsg.NewPtrInitProducerIDRequest()
-	}
 	producer, err := initRequest.RequestWith(ctx, d)
 	if err != nil || producer.ErrorCode != 0 {
 		return // nothing was sent

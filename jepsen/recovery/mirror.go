@@ -128,9 +128,7 @@ func (m *mirrored) begin(ctx context.Context) {
 func (m *mirrored) newSource() *generation {
 	g := m.newGeneration()
 	tables.ShortenRetention(g.Cluster)
-	if m.scrubs() {
-		g.Environ = append(g.Environ, "CPNODE_SCRUB_PERIOD_MS="+ms(scrubPeriod))
-	}
+	g.Environ = append(g.Environ, "CPNODE_SCRUB_PERIOD_MS="+ms(scrubPeriod))
 	return g
 }
 

@@ -2,14 +2,12 @@ package recovery
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/cpnode/cpnode/archive"
 	"github.com/cpnode/cpnode/jepsen/cluster"
-	"github.com/cpnode/cpnode/jepsen/nemesis"
 	"github.com/cpnode/cpnode/jepsen/spoil"
 	"github.com/cpnode/cpnode/test/framework/must"
 )
@@ -20,9 +18,6 @@ const (
 	scrubSlack = 10 * time.Second
 	repairs    = "repaired objects and files"
 )
-
-// scrubs is false for a run that begins with an earlier release, which would reject the key. A repair must then read everything.
-func (m *mirrored) scrubs() bool { return !slices.Contains(m.Faults(), nemesis.KindUpgrade) }
 
 // damageAndRepair spoils objects and files of the table in the source and in the copy, while the clients work.
 func (m *mirrored) damageAndRepair(ctx context.Context) {
@@ -43,7 +38,7 @@ func (m *mirrored) damageAndRepair(ctx context.Context) {
 	must.RetryWithin(ctx, scrubPeriod+scrubSlack, spoil.NotFound, func() {
 		must.Sleep(ctx, mirrorInterval)
 		unfound := stores.Unfound(ctx, victims, g.id)
-		must.Hold(len(unfound) == 0 || !m.scrubs(), "%v", unfound)
+		must.Hold(len(unfound) == 0, "%v", unfound)
 	})
 
 	var repaired struct {
@@ -52,7 +47,7 @@ func (m *mirrored) damageAndRepair(ctx context.Context) {
 		Findings []any
 	}
 	source := slices.Concat(m.StoreFlags, []string{"--endpoints", strings.Join(g.URLs(), ",")})
-	repair := []string{"archive", "repair", "--from-config", m.Path(targetFile), fmt.Sprint("--read-data=", !m.scrubs())}
+	repair := []string{"archive", "repair", "--from-config", m.Path(targetFile), "--read-data=false"}
 	must.Do(cluster.RunJSON(ctx, &repaired, m.Binary(), slices.Concat(repair, source)...))
 	must.Hold(repaired.Clean, "%s: %v", spoil.NotRepaired, repaired.Findings)
 	m.counts[repairs] += repaired.Repaired

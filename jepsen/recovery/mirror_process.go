@@ -67,7 +67,7 @@ type mirrorProcess struct {
 
 // newMirror starts a mirror with a log of its own. Three in four mirrors rebuild merged objects.
 func (m *mirrored) newMirror() *mirrorProcess {
-	return m.startMirror(m.Random.IntN(4) > 0 && m.canRebuild())
+	return m.startMirror(m.Random.IntN(4) > 0)
 }
 
 func (m *mirrored) startMirror(rebuilds bool) *mirrorProcess {

@@ -2,10 +2,8 @@ package recovery
 
 import (
 	"context"
-	"slices"
 	"time"
 
-	"github.com/cpnode/cpnode/jepsen/nemesis"
 	"github.com/cpnode/cpnode/jepsen/spoil"
 	"github.com/cpnode/cpnode/test/framework/must"
 )
@@ -17,9 +15,6 @@ const (
 	rebuiltBytesMetric    = "cpnode_mirror_rebuilt_bytes_total"
 	rebuildFailuresMetric = "cpnode_mirror_rebuild_failures_total"
 )
-
-// canRebuild is false for a run that begins with an earlier release, which would reject --rebuild.
-func (m *mirrored) canRebuild() bool { return !slices.Contains(m.Faults(), nemesis.KindUpgrade) }
 
 func (m *mirrored) stores() spoil.Stores {
 	return spoil.Stores{Plane: m.current.client, Source: m.bucket.objects, Copy: m.target.objects}
@@ -37,19 +32,13 @@ func (m *mirrored) awaitRebuilding(ctx context.Context) {
 
 // refuseMerged has the target reject merged objects, and accept all other objects and the segments.
 func (m *mirrored) refuseMerged(ctx context.Context) {
-	if m.canRebuild() {
-		m.awaitRebuilding(ctx)
-	}
+	m.awaitRebuilding(ctx)
 	m.refusePuts(ctx, spoil.IsMerged)
 }
 
 // corruptInputs corrupts each data object in the copy soon after its arrival, until the mirror has rejected several inputs of merges.
 func (m *mirrored) corruptInputs(ctx context.Context) {
 	const wantedFailures = 3
-	if !m.canRebuild() {
-		m.Say("  skipped, because the run begins with an earlier release")
-		return
-	}
 	m.awaitRebuilding(ctx)
 	deadline := time.Now().Add(longPatience)
 	var victims []spoil.Victim

@@ -75,7 +75,7 @@ type Config struct {
 	InlineMaxBytes  int
 	InlineRateBytes int64
 	// InlineBudgetBytes a second go inline beyond that rate, for producers that their requests in flight would hold back;
-	// 0: none do (produce.inline.budget.bytes). Negative means 16 MiB, or 0 if InlineRateBytes is not the default.
+	// 0: none do (produce.inline.budget.bytes). Negative means DefaultInlineBudget.
 	InlineBudgetBytes int64
 	// MaxMessageBytes bounds one batch of records (max.message.bytes).
 	MaxMessageBytes int
@@ -159,7 +159,7 @@ func DefaultConfig() Config {
 		MaxTimestampAhead:     time.Hour,
 		InlineMaxBytes:        64 << 10,
 		InlineRateBytes:       defaultInlineRate,
-		InlineBudgetBytes:     -1,
+		InlineBudgetBytes:     DefaultInlineBudget,
 		MaxRequestBytes:       100 << 20,
 		MemoryBytes:           256 << 20,
 		CacheBytes:            256 << 20,
@@ -184,19 +184,16 @@ const (
 	defaultMaxTransactionTimeout = 15 * time.Minute
 	defaultInlineRate            = 384 << 10
 	defaultMaxShareSessions      = 2000 // as in Kafka
-	// DefaultInlineBudget is what a negative Config.InlineBudgetBytes stands for.
+	// DefaultInlineBudget is the default of Config.InlineBudgetBytes.
 	DefaultInlineBudget = 16 << 20
 )
 
-// inlineBudget resolves a negative budget. A rate that was configured before budgets existed stays the only bound.
+// inlineBudget resolves a negative budget.
 func (c *Config) inlineBudget() int64 {
-	switch {
-	case c.InlineBudgetBytes >= 0:
-		return c.InlineBudgetBytes
-	case c.InlineRateBytes != defaultInlineRate:
-		return 0
+	if c.InlineBudgetBytes < 0 {
+		return DefaultInlineBudget
 	}
-	return DefaultInlineBudget
+	return c.InlineBudgetBytes
 }
 
 func (c *Config) maxTransactionTimeout() time.Duration {

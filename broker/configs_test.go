@@ -159,3 +159,10 @@ func TestEveryDescribedKeyIsDocumentedOnRequest(t *testing.T) {
 		}
 	})
 }
+
+func TestInlineRateDoesNotChangeTheInlineBudget(t *testing.T) {
+	for budget, want := range map[int64]int64{DefaultConfig().InlineBudgetBytes: 16 << 20, -1: 16 << 20, 0: 0} {
+		config := Config{InlineRateBytes: 1 << 20, InlineBudgetBytes: budget}
+		require.Equal(t, want, config.inlineBudget())
+	}
+}

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/cpnode/cpnode/broker"
 	"github.com/cpnode/cpnode/internal/net/hostport"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode"
@@ -55,7 +54,6 @@ const defaultDrainTime = 7 * time.Second
 // Default returns the default of every key.
 func Default() Config {
 	c := Config{Config: server.DefaultConfig(), LogLevel: slog.LevelInfo, LogFormat: LogText}
-	c.Kafka.InlineBudgetBytes = broker.DefaultInlineBudget // Load knows whether the rate was set
 	c.Kafka.DrainTime = defaultDrainTime
 	return c
 }

@@ -55,13 +55,12 @@ func TestEveryKeyIsItsOwn(t *testing.T) {
 		"string": "sample", "address": "127.0.0.1:77", "list": "x=127.0.0.1:78",
 	}
 	implied := map[string]map[string]string{
-		"audit.log.enable":          {"audit.log.file": "cpnode-data/audit.log"},
-		"produce.inline.rate.bytes": {"produce.inline.budget.bytes": "0"}, // a rate that is set stays the bound
-		"inline.budget.unlimited":   {"inline.budget.bytes": "0", "produce.inline.budget.bytes": "1073741824"},
-		"archive.enable":            {"file.cleaner.retention.period.ms": "60000"},
-		"object.store.type":         {"file.cleaner.retention.period.ms": "60000"},
-		"message.max.bytes":         {"max.message.bytes": "7777"},
-		"insecure":                  {"http.insecure": "true", "kafka.insecure": "true", "raft.insecure": "true"},
+		"audit.log.enable":        {"audit.log.file": "cpnode-data/audit.log"},
+		"inline.budget.unlimited": {"inline.budget.bytes": "0", "produce.inline.budget.bytes": "1073741824"},
+		"archive.enable":          {"file.cleaner.retention.period.ms": "60000"},
+		"object.store.type":       {"file.cleaner.retention.period.ms": "60000"},
+		"message.max.bytes":       {"max.message.bytes": "7777"},
+		"insecure":                {"http.insecure": "true", "kafka.insecure": "true", "raft.insecure": "true"},
 	}
 	for _, k := range config.Keys {
 		sample := samples[k.Type()]
@@ -465,7 +464,7 @@ func TestSettingAPrintedDefaultChangesNothing(t *testing.T) {
 		require.NoError(t, err)
 		for _, k := range config.Keys {
 			printed := k.Value(&before.Config)
-			if printed == "" || k.Name == "produce.inline.rate.bytes" { // which turns the budget off, as its description says
+			if printed == "" {
 				continue
 			}
 			after, err := load(t, given, nil, "--"+k.Flag()+"="+printed)
@@ -497,9 +496,9 @@ func TestMergeRateAppliesOnlyWhereItIsSet(t *testing.T) {
 	}
 }
 
-func TestRateThatIsSetStaysTheBoundOfInlineWrites(t *testing.T) {
-	const rate = "CPNODE_PRODUCE_INLINE_RATE_BYTES=384KiB"
-	for want, environ := range map[int64][]string{16 << 20: nil, 0: {rate}, 1 << 20: {rate, "CPNODE_PRODUCE_INLINE_BUDGET_BYTES=1MiB"}} {
+func TestInlineRateDoesNotChangeTheInlineBudget(t *testing.T) {
+	const rate = "CPNODE_PRODUCE_INLINE_RATE_BYTES=1MiB"
+	for want, environ := range map[int64][]string{16 << 20: {rate}, 0: {rate, "CPNODE_PRODUCE_INLINE_BUDGET_BYTES=0"}} {
 		flags := pflag.NewFlagSet("", pflag.ContinueOnError)
 		config.AddFlags(flags, config.Default())
 		l, err := config.Load(config.Default(), flags, environ)

@@ -55,7 +55,7 @@ var kafkaKeys = []Key{
 	{"produce.inline.budget.bytes", false, func(c *Config) value { return bytes(&c.Kafka.InlineBudgetBytes, 0, gib) },
 		"Bytes per second that this broker stores inline beyond produce.inline.rate.bytes, for held-back producers (producers " +
 			"whose throughput is limited by their requests in flight). The broker's share of inline.budget.bytes also applies. 0 " +
-			"disables this budget, and is the default if produce.inline.rate.bytes is set."},
+			"disables this budget."},
 	{"inline.budget.unlimited", false, func(c *Config) value { return boolean(&c.InlineBudgetUnlimited) },
 		"Lift the limits inline.budget.bytes and produce.inline.budget.bytes, unless they are set explicitly. Enable " +
 			"this key on all nodes and brokers if cross-zone (cross-AZ) traffic is free."},

@@ -116,9 +116,6 @@ func filePath(flags *pflag.FlagSet, env map[string]string) string {
 
 // derive changes the values that depend on another key, so that what is printed is what applies.
 func (l *Loaded) derive() {
-	if l.Origins["produce.inline.rate.bytes"] != "default" && l.Origins["produce.inline.budget.bytes"] == "default" {
-		l.Kafka.InlineBudgetBytes = 0 // the rate was chosen as the bound
-	}
 	if l.InlineBudgetUnlimited {
 		l.liftBudget("inline.budget.bytes", &l.Node.Settings.InlineBudgetBytes, 0)
 		l.liftBudget("produce.inline.budget.bytes", &l.Kafka.InlineBudgetBytes, gib)

@@ -72,8 +72,8 @@ available. These features cost nothing until they are used; classic groups are u
 `
 
 const heldBackUseTheLog = `Producers that are held back by their limit on requests in flight, such as Java producers with default
-settings, will write through the Raft log: up to 16 MiB/s, unless produce.inline.budget.bytes or
-produce.inline.rate.bytes is set. Those records are written to every node's disk and to the archive, and
+settings, will write through the Raft log: up to 16 MiB/s, unless produce.inline.budget.bytes
+is set. Those records are written to every node's disk and to the archive, and
 cross zones two or three times: on AWS, $0.04 to $0.06 per GB.
 `
 

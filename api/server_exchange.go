@@ -1,6 +1,7 @@
 package api
 
 import (
+	"bytes"
 	"cmp"
 	"errors"
 	"io"
@@ -12,7 +13,6 @@ import (
 	"github.com/cpnode/cpnode/api/internal/protocol"
 	"github.com/cpnode/cpnode/api/wire"
 	"github.com/cpnode/cpnode/internal/base/budget"
-	"github.com/cpnode/cpnode/internal/base/textfile"
 	"github.com/cpnode/cpnode/internal/net/compression"
 	"github.com/cpnode/cpnode/ops"
 )
@@ -108,9 +108,11 @@ func (s *Server) parse(w http.ResponseWriter, r *http.Request, c *wireCall, b *b
 		return rejection
 	}
 	if c.in == wire.JSON {
-		if c.body, err = textfile.Text(c.body); err != nil {
-			return ops.Errorf(ops.InvalidRequest, "body: %v", err)
+		// JSON between systems is UTF-8 (RFC 8259). Converting UTF-16 could grow the body beyond its limit.
+		if bytes.HasPrefix(c.body, []byte("\xff\xfe")) || bytes.HasPrefix(c.body, []byte("\xfe\xff")) {
+			return ops.Errorf(ops.InvalidRequest, "body: is UTF-16: save it as UTF-8")
 		}
+		c.body = bytes.TrimPrefix(c.body, []byte("\ufeff"))
 	}
 	return s.rejectDelayed(r)
 }

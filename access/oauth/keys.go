@@ -37,7 +37,7 @@ func parseKeys(data []byte) (*keySet, error) {
 	var document struct {
 		Keys json.RawMessage `json:"keys"`
 	}
-	if err := json.Unmarshal([]byte(textfile.Value(string(data))), &document); err != nil {
+	if err := json.Unmarshal([]byte(textfile.Value(string(textfile.Decode(data)))), &document); err != nil {
 		return nil, fmt.Errorf("is not a JSON Web Key Set: %w", err)
 	}
 	var listed []json.RawMessage // a provider that is written in Go may have null for an empty list

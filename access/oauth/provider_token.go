@@ -22,7 +22,7 @@ func (v *Verifier) readProviderToken() (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("%s: %w", tokenFileKey, err)
 	}
-	token := strings.TrimSpace(textfile.Value(string(data)))
+	token := textfile.Value(string(textfile.Decode(data)))
 	if token == "" || strings.ContainsFunc(token, unicode.IsControl) {
 		return "", fmt.Errorf("%s: %s must contain a token on one line", tokenFileKey, v.config.TokenFile)
 	}

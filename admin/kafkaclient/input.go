@@ -59,7 +59,7 @@ func (in *Input) each(from io.Reader, fn func(line int64, r *kgo.Record) bool) e
 			return fmt.Errorf("the input %w", errTooLong)
 		}
 		if err == nil && in.EncodeValue != nil {
-			value, err = textfile.Text(value)
+			value = textfile.Decode(value)
 		}
 		r := &kgo.Record{Value: value, Partition: anyPartition}
 		if err := cmp.Or(err, in.complete(r)); err != nil {
@@ -68,7 +68,7 @@ func (in *Input) each(from io.Reader, fn func(line int64, r *kgo.Record) bool) e
 		fn(1, r)
 		return nil
 	}
-	lines := bufio.NewScanner(from)
+	lines := bufio.NewScanner(textfile.NewReader(from))
 	lines.Buffer(make([]byte, 64<<10), maxRecordBytes)
 	lines.Split(new(lineSplitter).split)
 	n := int64(1)
@@ -77,7 +77,7 @@ func (in *Input) each(from io.Reader, fn func(line int64, r *kgo.Record) bool) e
 			in.Warn("line 1: a carriage return stays in the record, since the input also has line feeds; " +
 				`if it ends a line, pipe the input through tr '\r' '\n'`)
 		}
-		r, err := in.parse(lines.Bytes(), n == 1)
+		r, err := in.parse(lines.Bytes())
 		if err == nil && r != nil {
 			err = in.complete(r)
 		}
@@ -95,12 +95,7 @@ func (in *Input) each(from io.Reader, fn func(line int64, r *kgo.Record) bool) e
 }
 
 // parse returns nil for a line without a record.
-func (in *Input) parse(line []byte, first bool) (_ *kgo.Record, err error) {
-	if first {
-		if line, err = textfile.Text(line); err != nil {
-			return nil, fmt.Errorf("%w, or send the bytes as one record with --input-format raw", err)
-		}
-	}
+func (in *Input) parse(line []byte) (*kgo.Record, error) {
 	if in.Format == FormatJSON {
 		if len(bytes.TrimSpace(line)) == 0 {
 			return nil, nil

@@ -36,13 +36,14 @@ func records(in Input, text string) (got []string) {
 
 func TestLines(t *testing.T) {
 	for text, want := range map[string][]string{
-		"a:1\nb:2\n\n":          {"1: a=1", "2: b=2"},
-		"a:1\r\n \r\nb:2\r\n":   {"1: a=1", "3: b=2"},
-		"\ufeffa:1\rb:2\r\rc:3": {"1: a=1", "2: b=2", "4: c=3"},
-		"a:1\rb:2\r":            {"1: a=1", "2: b=2"},
-		"a:1\rb:2\n":            {"warning", "1: a=1\rb:2"},
-		"a:1\nb:2\r3":           {"1: a=1", "2: b=2\r3"},
-		"a:1\nb\n":              {"1: a=1", `line 2: has no key separator ":"`},
+		"a:1\nb:2\n\n":            {"1: a=1", "2: b=2"},
+		"a:1\r\n \r\nb:2\r\n":     {"1: a=1", "3: b=2"},
+		"\ufeffa:1\rb:2\r\rc:3":   {"1: a=1", "2: b=2", "4: c=3"},
+		"\xff\xfea\x00:\x001\x00": {"1: a=1"},
+		"a:1\rb:2\r":              {"1: a=1", "2: b=2"},
+		"a:1\rb:2\n":              {"warning", "1: a=1\rb:2"},
+		"a:1\nb:2\r3":             {"1: a=1", "2: b=2\r3"},
+		"a:1\nb\n":                {"1: a=1", `line 2: has no key separator ":"`},
 	} {
 		require.Equal(t, want, records(Input{Format: FormatLines, KeySeparator: ":"}, text), "%q", text)
 	}

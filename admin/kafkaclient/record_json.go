@@ -7,7 +7,6 @@ import (
 	"unicode/utf8"
 
 	"github.com/twmb/franz-go/pkg/kgo"
-
 )
 
 // jsonRecord is a record as consume prints it. Bytes that are not UTF-8 are in base64, and a

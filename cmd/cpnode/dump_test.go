@@ -85,7 +85,6 @@ func TestDumpAndReplayOfALog(t *testing.T) {
 		{[]string{hole}, "hole.jsonl:6: found entry 6, expected 5"},
 		{[]string{newer}, "the dump has format 2, but this release reads format 1"},
 		{[]string{file("state.jsonl", stateLines...)}, "is a dumped state; replay needs a dumped log or recorded operations"},
-		{[]string{file("wide.jsonl", "\xff\xfe{\x00")}, "wide.jsonl: is UTF-16: save it as UTF-8"},
 		{[]string{"--verify", file("empty.jsonl")}, "empty.jsonl: contains no recorded operation"},
 		{[]string{log, "--digest", "abc"}, "the digest is " + state.Digest + ", not abc"},
 	} {

@@ -140,7 +140,7 @@ func (g *guardedNode) testProduce(t *testing.T) {
 		{exitFailed, "x\n", "topic produce t-compact" + g.writer, "0 records written to t-compact; 1 failed\n.*line 1: .*requires a key"},
 		{exitFailed, `{"id": 1}`, "topic produce t-keys --input-format json" + g.writer, `line 1: .*unknown field "id"`},
 		{exitFailed, `{"key": "a"}`, "topic produce t-keys --input-format json" + g.writer, `line 1: has no "value"`},
-		{exitFailed, "\xff\xfex\x00", "topic produce t-keys" + g.writer, "line 1: is UTF-16"},
+		{exitOK, "\xff\xfex\x00", "topic produce t-keys" + g.writer, "1 record written"},
 		{exitFailed, "x\n", "topic produce t-keys -p 3" + g.writer, "has no partition 3"},
 		{exitFailed, "x\n", "topic produce t-none" + g.writer, "topic t-none does not exist"},
 		{exitFailed, "", "topic consume t-none" + g.admin, "topic t-none does not exist"},

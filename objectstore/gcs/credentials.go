@@ -97,11 +97,8 @@ func readCredentials(path string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if data, err = textfile.Text(data); err == nil && textfile.Value(string(data)) == "" {
-		err = textfile.ErrEmpty
-	}
-	if err != nil {
-		return nil, fmt.Errorf("%s %w", path, err)
+	if data = textfile.Decode(data); textfile.Value(string(data)) == "" {
+		return nil, fmt.Errorf("%s %w", path, textfile.ErrEmpty)
 	}
 	if _, err := newLibrarySource(context.Background(), data); err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)

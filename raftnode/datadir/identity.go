@@ -141,9 +141,7 @@ func Read(dir string) (id Identity, err error) {
 	if err != nil {
 		return id, err
 	}
-	if data, err = textfile.Text(data); err == nil {
-		err = json.Unmarshal(trailingComma.ReplaceAll(data, []byte("}")), &id)
-	}
+	err = json.Unmarshal(trailingComma.ReplaceAll(textfile.Decode(data), []byte("}")), &id)
 	switch {
 	case err != nil:
 		return id, fmt.Errorf("%w: %s: %w; correct it or start with an empty directory", ErrNotDataDir, path, err)

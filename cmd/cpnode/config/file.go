@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/cpnode/cpnode/internal/base/textfile"
 )
 
 // setting is one key of a file.
@@ -48,6 +50,7 @@ func parseFile(data []byte) ([]setting, error) {
 
 // onlyDocument is the root of the one document that holds anything, nil for an empty file.
 func onlyDocument(data []byte) (root *yaml.Node, err error) {
+	data = textfile.Decode(data)
 	documents := yaml.NewDecoder(strings.NewReader(string(data)))
 	for {
 		var doc yaml.Node

@@ -8,6 +8,7 @@ import (
 
 	"github.com/cpnode/cpnode/internal/base/properties"
 	"github.com/cpnode/cpnode/internal/base/spelling"
+	"github.com/cpnode/cpnode/internal/base/textfile"
 )
 
 // sameKeys mean the same in Kafka's server.properties and here.
@@ -141,8 +142,7 @@ func looksLikeProperties(data []byte) bool {
 	if err != nil || len(f) == 0 || !keyShape.MatchString(f[0].Key) {
 		return false
 	}
-	text := strings.ReplaceAll(string(data), "\x00", "") // enough of UTF-16 for a key
-	return regexp.MustCompile(regexp.QuoteMeta(f[0].Key) + `[ \t]*=`).MatchString(text)
+	return regexp.MustCompile(regexp.QuoteMeta(f[0].Key) + `[ \t]*=`).Match(textfile.Decode(data))
 }
 
 // ignored describes a property without its value. A line that lost its backslash turns part of a password or a

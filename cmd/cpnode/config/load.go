@@ -144,7 +144,7 @@ func (l *Loaded) readRack() error {
 	if err != nil {
 		return fmt.Errorf("broker.rack.file: %w", err)
 	}
-	l.Kafka.Rack = textfile.Value(string(content))
+	l.Kafka.Rack = textfile.Value(string(textfile.Decode(content)))
 	l.Origins["broker.rack"] = l.RackFile
 	return nil
 }

@@ -1,7 +1,7 @@
 // Package properties reads Java properties files, such as Kafka's server.properties and client.properties.
 //
-// The syntax is that of java.util.Properties. The encoding is detected: UTF-16, else UTF-8 if the file is valid as
-// such, else ISO-8859-1. Errors name a line and never quote it, since these files hold passwords.
+// The syntax is that of java.util.Properties. A file is UTF-8, UTF-16 with a byte order mark, or otherwise ISO-8859-1, as in Java.
+// Errors name a line and never quote it, since these files hold passwords.
 package properties
 
 import (
@@ -13,6 +13,11 @@ import (
 	"strconv"
 	"strings"
 	"unicode/utf16"
+	"unicode/utf8"
+
+	"golang.org/x/text/encoding/charmap"
+
+	"github.com/cpnode/cpnode/internal/base/textfile"
 )
 
 // maxBytes bounds a file.
@@ -86,7 +91,7 @@ func Parse(data []byte) (File, error) {
 	if err != nil {
 		return nil, err
 	}
-	lines := strings.Split(strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(text), "\n")
+	lines := textfile.Lines(text)
 	var all File
 	last := map[string]int{}
 	for i := 0; i < len(lines); i++ {
@@ -103,6 +108,17 @@ func Parse(data []byte) (File, error) {
 		all, last[p.Key] = append(all, p), p.Line
 	}
 	return slices.DeleteFunc(all, func(p Property) bool { return last[p.Key] != p.Line }), nil
+}
+
+// decode returns the text of a file as UTF-8.
+func decode(data []byte) (_ string, err error) {
+	if data = textfile.Decode(data); !utf8.Valid(data) {
+		data, err = charmap.ISO8859_1.NewDecoder().Bytes(data)
+	}
+	if err != nil || slices.Contains(data, 0) {
+		return "", errors.New("is not text in UTF-8, UTF-16 with a byte order mark, or ISO-8859-1")
+	}
+	return strings.TrimSuffix(string(data), "\x1a"), nil // with which DOS tools end a file
 }
 
 // joined is a line with those that continue it, and their number.

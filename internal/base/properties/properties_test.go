@@ -37,8 +37,8 @@ func TestEncodings(t *testing.T) {
 	const text = "rack=zü\\\r\n  rich\r\n"
 	for name, data := range map[string][]byte{
 		"UTF-8": []byte(text), "UTF-8 with a mark": []byte("\ufeff" + text), "ISO-8859-1": []byte(strings.ReplaceAll(text, "ü", "\xfc")),
-		"UTF-16LE": inUTF16(binary.LittleEndian, text), "UTF-16LE with a mark": inUTF16(binary.LittleEndian, "\ufeff"+text),
-		"UTF-16BE": inUTF16(binary.BigEndian, text), "UTF-16BE with a mark": inUTF16(binary.BigEndian, "\ufeff"+text),
+		"UTF-16LE with a mark": inUTF16(binary.LittleEndian, "\ufeff"+text),
+		"UTF-16BE with a mark": inUTF16(binary.BigEndian, "\ufeff"+text),
 	} {
 		got, err := Parse(data)
 		require.NoError(t, err, name)
@@ -49,6 +49,7 @@ func TestEncodings(t *testing.T) {
 func TestErrorsQuoteNothing(t *testing.T) {
 	for text, says := range map[string]string{
 		"a=1\nb=C:\\users\\secret": "line 2: ", `b=secret\u12`: "line 1: ", "secret\x00\x01": "is not text",
+		string(inUTF16(binary.LittleEndian, "b=secret")): "with a byte order mark",
 	} {
 		_, err := Parse([]byte(text))
 		require.ErrorContains(t, err, says)

@@ -17,6 +17,7 @@ import (
 	"software.sslmate.com/src/go-pkcs12"
 
 	"github.com/cpnode/cpnode/internal/base/properties"
+	"github.com/cpnode/cpnode/internal/base/textfile"
 )
 
 const (
@@ -54,9 +55,9 @@ func readStore(f settings, key string) ([]byte, error) {
 		return nil, err
 	}
 	isJKS, isPKCS12 := bytes.HasPrefix(data, []byte(jksMagic)), bytes.HasPrefix(data, []byte(pkcs12Magic))
-	switch {
-	case bytes.Contains(data, []byte("-----BEGIN ")):
-		return bytes.TrimPrefix(data, []byte("\ufeff")), nil
+	switch text := textfile.Decode(data); {
+	case bytes.Contains(text, []byte("-----BEGIN ")):
+		return text, nil
 	case isJKS && key == trustStoreKey:
 		return trustedOfJKS(data, f.Get("ssl.truststore.password"))
 	case isJKS && key == keyStoreKey:

@@ -8,6 +8,8 @@ import (
 	"fmt"
 	"log/slog"
 	"time"
+
+	"github.com/cpnode/cpnode/internal/base/textfile"
 )
 
 // Files names PEM files. The pair, or the authorities, may be left out.
@@ -52,12 +54,12 @@ func (f Files) paths() []string { return []string{f.CertFile, f.KeyFile, f.CAFil
 func (f Files) parse(contents [][]byte, strict bool) (keys *TLS, err error) {
 	keys = &TLS{}
 	if f.CertFile != "" {
-		if keys, err = f.pair(contents[0], contents[1], strict); err != nil {
+		if keys, err = f.pair(textfile.Decode(contents[0]), textfile.Decode(contents[1]), strict); err != nil {
 			return nil, err
 		}
 	}
 	if f.CAFile != "" {
-		if keys.Authorities, err = certificates(f.CAFile, contents[2], strict); err != nil {
+		if keys.Authorities, err = certificates(f.CAFile, textfile.Decode(contents[2]), strict); err != nil {
 			return nil, err
 		}
 		keys.Pool = PoolOf(keys.Authorities)

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/pki"
+	"github.com/cpnode/cpnode/internal/base/textfile"
 )
 
 const (
@@ -52,6 +53,7 @@ func readAuthority(dir string) (a *authority, err error) {
 	if a.keyPEM, err = os.ReadFile(filepath.Join(dir, caKeyFile)); err != nil {
 		return nil, fmt.Errorf("the CA's key is needed to issue certificates: %w", err)
 	}
+	a.keyPEM = textfile.Decode(a.keyPEM)
 	for _, cert := range a.trusted {
 		if pair, err := tls.X509KeyPair(pki.CertificatePEM(cert.Raw), a.keyPEM); err == nil {
 			a.cert, a.key = cert, pair.PrivateKey
@@ -67,7 +69,7 @@ func readCertificates(path string) (certs []*x509.Certificate, _ error) {
 	if err != nil {
 		return nil, err
 	}
-	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
+	for block, rest := pem.Decode(textfile.Decode(text)); block != nil; block, rest = pem.Decode(rest) {
 		cert, err := x509.ParseCertificate(block.Bytes)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", path, err)

@@ -18,13 +18,10 @@ import (
 // a password may have them: see connection.LoginFlags.settlePassword.
 func SecretIn(r io.Reader) (string, error) {
 	data, err := io.ReadAll(io.LimitReader(r, 2*oauth.MaxTokenBytes))
-	if err == nil {
-		data, err = textfile.Text(data)
-	}
 	if err != nil {
 		return "", err
 	}
-	if line := strings.TrimRight(string(data), "\r\n"); line != "" && !strings.ContainsAny(line, "\r\n") {
+	if line := strings.TrimRight(string(textfile.Decode(data)), "\r\n"); line != "" && !strings.ContainsAny(line, "\r\n") {
 		return line, nil
 	}
 	return textfile.Secret(data)

@@ -19,17 +19,16 @@ const maxLine = 64 << 20
 
 // lineReader reads the non-empty lines of a file.
 type lineReader struct {
-	unreadable error
-	file       string
-	scanner    *bufio.Scanner
-	number     int
-	line       []byte
+	file    string
+	scanner *bufio.Scanner
+	number  int
+	line    []byte
 
 	secretsHidden bool // in an entry that was read
 }
 
 func newLineReader(file string, in io.Reader) *lineReader {
-	l := &lineReader{file: file, scanner: bufio.NewScanner(in)}
+	l := &lineReader{file: file, scanner: bufio.NewScanner(textfile.NewReader(in))}
 	l.scanner.Buffer(make([]byte, 1<<20), maxLine)
 	return l
 }
@@ -37,13 +36,8 @@ func newLineReader(file string, in io.Reader) *lineReader {
 // next reads a line into l.line.
 func (l *lineReader) next() bool {
 	for l.scanner.Scan() {
-		line := l.scanner.Bytes()
-		if l.number++; l.number == 1 {
-			if line, l.unreadable = textfile.Text(line); l.unreadable != nil {
-				return false
-			}
-		}
-		if l.line = bytes.TrimSpace(line); len(l.line) > 0 {
+		l.number++
+		if l.line = bytes.TrimSpace(l.scanner.Bytes()); len(l.line) > 0 {
 			return true
 		}
 	}
@@ -52,9 +46,6 @@ func (l *lineReader) next() bool {
 
 // err is the error that ended next, or nil at the end of the file.
 func (l *lineReader) err() error {
-	if l.unreadable != nil {
-		return fmt.Errorf("%s: %w", l.file, l.unreadable)
-	}
 	if err := l.scanner.Err(); err != nil {
 		return fmt.Errorf("%s: after line %d: %w", l.file, l.number, err)
 	}

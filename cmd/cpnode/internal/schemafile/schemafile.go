@@ -2,7 +2,6 @@
 package schemafile
 
 import (
-	"bytes"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -13,8 +12,6 @@ import (
 	"unicode/utf8"
 
 	"github.com/twmb/franz-go/pkg/sr"
-	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/transform"
 
 	"github.com/cpnode/cpnode/internal/base/textfile"
 	"github.com/cpnode/cpnode/registry/format"
@@ -22,8 +19,6 @@ import (
 
 // maxBytes leaves room for UTF-16. The registry applies the exact limit.
 const maxBytes = 4 * format.MaxBytes
-
-var lineEndings = strings.NewReplacer("\r\n", "\n", "\r", "\n")
 
 // Read returns the text of a file, or of stdin if path is -, as UTF-8 with line feeds.
 func Read(path string, stdin io.Reader) (string, error) {
@@ -51,18 +46,12 @@ func read(from io.Reader) (string, error) {
 	if len(data) > maxBytes {
 		return "", fmt.Errorf("is larger than a schema may be, %d bytes", format.MaxBytes)
 	}
-	if bytes.HasPrefix(data, []byte{0xff, 0xfe}) || bytes.HasPrefix(data, []byte{0xfe, 0xff}) { // as PowerShell's > writes
-		data, _, _ = transform.Bytes(unicode.BOMOverride(transform.Nop), data) // it replaces what it cannot decode
-	}
-	data, err = textfile.Text(data)
-	if err != nil {
-		return "", err
-	}
-	text := lineEndings.Replace(string(data))
+	lines := textfile.Lines(string(textfile.Decode(data)))
+	text := strings.Join(lines, "\n")
 	if textfile.Value(text) == "" {
 		return "", textfile.ErrEmpty
 	}
-	for i, line := range strings.Split(text, "\n") {
+	for i, line := range lines {
 		if !utf8.ValidString(line) {
 			return "", fmt.Errorf("line %d: is not UTF-8: save the file as UTF-8", i+1)
 		}

@@ -12,8 +12,6 @@ import (
 	"unicode/utf8"
 
 	"github.com/spf13/cobra"
-	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/transform"
 
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/cli"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/input"
@@ -122,7 +120,7 @@ func readLines(ctx context.Context, cmd *cobra.Command, path string) ([]string, 
 	if isBlank(text) {
 		return nil, cmp.Or(err, textfile.ErrEmpty)
 	}
-	return strings.Split(strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(text), "\n"), err
+	return textfile.Lines(text), err
 }
 
 func readText(from io.Reader) (string, error) {
@@ -133,8 +131,7 @@ func readText(from io.Reader) (string, error) {
 	if len(data) > maxSelectionBytes {
 		return "", fmt.Errorf("is larger than %s; split it", output.Size(maxSelectionBytes))
 	}
-	data, _, err = transform.Bytes(unicode.BOMOverride(transform.Nop), data)
-	return string(data), err
+	return string(textfile.Decode(data)), nil
 }
 
 // warnOfOddLines names the lines that would silently match no row if they are a mistake. They may as well be meant.

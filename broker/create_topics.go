@@ -3,10 +3,10 @@ package broker
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
 	"fmt"
 	"math"
 	"slices"
+	"uuid"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -219,12 +219,7 @@ func (b *Broker) configOfNew(topic *ops.CreateTopic) *ops.TopicInfo {
 	return info
 }
 
-func newTopicID() (id store.TopicID) {
-	_, _ = rand.Read(id[:])   // it never fails
-	id[6] = id[6]&0x0f | 0x40 // the version of a random UUID
-	id[8] = id[8]&0x3f | 0x80 // its variant
-	return id
-}
+func newTopicID() store.TopicID { return store.TopicID(uuid.NewV4()) }
 
 // putTopic creates a topic, or gives one more partitions or another config. The handler ends with awaitWrites.
 func (b *Broker) putTopic(ctx context.Context, c *call, t ops.CreateTopic) itemStatus {

@@ -3,8 +3,8 @@ package store
 import (
 	"bytes"
 	"encoding/base64"
-	"encoding/hex"
 	"errors"
+	"uuid"
 )
 
 // TopicID is a Kafka topic id, a UUID. The zero UUID is not a topic.
@@ -23,14 +23,11 @@ func ParseTopicID(s string) (TopicID, error) {
 		}
 		return id, nil
 	case 36:
-		if s[8] != '-' || s[13] != '-' || s[18] != '-' || s[23] != '-' {
+		parsed, err := uuid.Parse(s) // of the forms that it accepts, only the canonical one has this length
+		if err != nil {
 			return TopicID{}, ErrTopicID
 		}
-		digits := s[0:8] + s[9:13] + s[14:18] + s[19:23] + s[24:36]
-		if _, err := hex.Decode(id[:], []byte(digits)); err != nil {
-			return TopicID{}, ErrTopicID
-		}
-		return id, nil
+		return TopicID(parsed), nil
 	}
 	return TopicID{}, ErrTopicID
 }
@@ -42,23 +39,10 @@ func (id TopicID) IsZero() bool { return id == TopicID{} }
 func (id TopicID) Compare(other TopicID) int { return bytes.Compare(id[:], other[:]) }
 
 // String returns the canonical UUID text, in lower case.
-func (id TopicID) String() string {
-	text, _ := id.AppendText(make([]byte, 0, 36))
-	return string(text)
-}
+func (id TopicID) String() string { return uuid.UUID(id).String() }
 
 // AppendText appends the canonical UUID text to b.
-func (id TopicID) AppendText(b []byte) ([]byte, error) {
-	b = hex.AppendEncode(b, id[0:4])
-	b = append(b, '-')
-	b = hex.AppendEncode(b, id[4:6])
-	b = append(b, '-')
-	b = hex.AppendEncode(b, id[6:8])
-	b = append(b, '-')
-	b = hex.AppendEncode(b, id[8:10])
-	b = append(b, '-')
-	return hex.AppendEncode(b, id[10:16]), nil
-}
+func (id TopicID) AppendText(b []byte) ([]byte, error) { return uuid.UUID(id).AppendText(b) }
 
 // MarshalText returns the canonical UUID text.
 func (id TopicID) MarshalText() ([]byte, error) { return id.AppendText(nil) }

@@ -4,10 +4,10 @@ package topicadmin
 
 import (
 	"context"
-	"crypto/rand"
 	"fmt"
 	"maps"
 	"slices"
+	"uuid"
 
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/api/console"
@@ -34,11 +34,7 @@ type UserPlane interface {
 }
 
 // NewID returns a random UUID of version 4.
-func NewID() (id store.TopicID) {
-	_, _ = rand.Read(id[:]) // it never fails
-	id[6], id[8] = id[6]&0x0f|0x40, id[8]&0x3f|0x80
-	return id
-}
+func NewID() store.TopicID { return store.TopicID(uuid.NewV4()) }
 
 // Create fails where the control plane refuses the topic.
 func Create(ctx context.Context, plane Plane, topic ops.CreateTopic) (*ops.CreateTopicsResponse, error) {

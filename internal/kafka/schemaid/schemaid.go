@@ -8,6 +8,7 @@ import (
 	"context"
 	"encoding/binary"
 	"fmt"
+	"uuid"
 )
 
 // The headers that can name the schema of a record's key and value.
@@ -69,6 +70,5 @@ func Cut(frame []byte) (id ID, rest []byte) {
 	if frame[0] == numberMagic {
 		return ID{Number: int32(binary.BigEndian.Uint32(frame[1:]))}, frame[numberLength:]
 	}
-	g := frame[1:guidLength]
-	return ID{GUID: fmt.Sprintf("%x-%x-%x-%x-%x", g[:4], g[4:6], g[6:8], g[8:10], g[10:])}, frame[guidLength:]
+	return ID{GUID: uuid.UUID(frame[1:guidLength]).String()}, frame[guidLength:]
 }

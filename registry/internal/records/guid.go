@@ -6,9 +6,9 @@ import (
 	"encoding/base64"
 	"encoding/binary"
 	"encoding/json/v2"
-	"fmt"
 	"maps"
 	"slices"
+	"uuid"
 )
 
 // DeriveGUID returns the identifier that Confluent's registry gives a schema: a hash of its content. That registry does not
@@ -18,7 +18,7 @@ func (s *Schema) DeriveGUID() string {
 	if err != nil || len(sum) != md5.Size {
 		sum = s.hash()
 	}
-	return fmt.Sprintf("%x-%x-%x-%x-%x", sum[:4], sum[4:6], sum[6:8], sum[8:10], sum[10:])
+	return uuid.UUID(sum).String()
 }
 
 // present stands for an optional part that is there, and for true.

@@ -3,9 +3,9 @@ package connect
 import (
 	"encoding/base64"
 	"encoding/json/jsontext"
-	"fmt"
 	"slices"
 	"time"
+	"uuid"
 
 	"github.com/cpnode/cpnode/internal/kafka/datum"
 )
@@ -53,7 +53,7 @@ var rules = map[string]rule{
 	datum.AvroPrefix + "timestamp-nanos":       {fromInteger, datum.TimestampTZ, nanos},
 	datum.AvroPrefix + "local-timestamp-nanos": {fromInteger, datum.Timestamp, nanos},
 	datum.AvroPrefix + "duration":              {fromBytes, datum.String, avroDuration},
-	datum.AvroPrefix + "uuid":                  {fromBytes, datum.String, uuid},
+	datum.AvroPrefix + "uuid":                  {fromBytes, datum.String, uuidText},
 
 	datum.Base64: {fromText, datum.Binary, base64Bytes},
 }
@@ -130,10 +130,10 @@ func base64Bytes(a *datum.Arena, field string, v *datum.Value) datum.Value {
 	return datum.Bytes(decoded)
 }
 
-func uuid(a *datum.Arena, field string, v *datum.Value) datum.Value {
+func uuidText(a *datum.Arena, field string, v *datum.Value) datum.Value {
 	b := v.Bytes
 	if len(b) != 16 {
 		return a.Lose(field, "does not have the 16 bytes of a UUID")
 	}
-	return datum.Bytes(fmt.Appendf(nil, "%x-%x-%x-%x-%x", b[:4], b[4:6], b[6:8], b[8:10], b[10:]))
+	return datum.Bytes([]byte(uuid.UUID(b).String()))
 }

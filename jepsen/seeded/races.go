@@ -15,7 +15,7 @@ var raceBugs = []mutation.Row{
 		"	w.mu.Lock()\n	defer w.mu.Unlock()\n	return w.fn(path, size)", "	return w.fn(path, size)",
 		raceIn("tables.(*fileWalk).visit")},
 	{"simulated: a data race between the mirror's copies", mirrorDir + "transfer.go",
-		"	t.copied.Add(1)\n", "	t.copied.Add(1)\n	t.nextAt = time.Now()\n",
+		"	t.copied.Add(1)\n", "	t.copied.Add(1)\n	t.inaccessible = nil\n",
 		raceIn("mirror.(*transfer).upload")},
 }
 

@@ -18,6 +18,7 @@ import (
 
 	"github.com/cpnode/cpnode/archive/internal/layout"
 	"github.com/cpnode/cpnode/archive/walk"
+	"github.com/cpnode/cpnode/internal/base/byterate"
 	"github.com/cpnode/cpnode/internal/base/sleep"
 	"github.com/cpnode/cpnode/objectstore"
 )
@@ -48,14 +49,14 @@ type transfer struct {
 	// limited.
 	present *walk.Listing
 	isBulk  bool
+	limiter *byterate.Limiter
 	// suspects selects objects to verify in the target although they are present, and may be nil.
 	suspects func(walk.Need) bool
 
 	doneObjects, doneBytes, copied atomic.Int64
 
-	mu     sync.Mutex
-	nextAt time.Time // when the rate allows the next object
-	lost   losses
+	mu   sync.Mutex
+	lost losses
 	// inaccessible is the error for the first object in the copy that the target refused to serve for verification.
 	inaccessible error
 }
@@ -65,6 +66,7 @@ func (m *sides) newTransfer(ctx context.Context, present *walk.Listing) *transfe
 	t := &transfer{
 		sides: m, from: walk.Place{Objects: m.Source, OwnTables: m.SourceTables}, parent: ctx, present: present,
 		spoolSpace: semaphore.NewWeighted(spoolBytes), checkMemory: semaphore.NewWeighted(checkingBytes),
+		limiter: byterate.New(m.BytesPerSecond, 0),
 	}
 	t.group, t.ctx = errgroup.WithContext(ctx)
 	t.group.SetLimit(concurrentCopies)
@@ -260,10 +262,7 @@ func (t *transfer) awaitRateLimit(size int64) error {
 	if !t.isBulk || t.BytesPerSecond == 0 {
 		return nil
 	}
-	t.mu.Lock()
-	wait := max(time.Until(t.nextAt), 0)
-	t.nextAt = time.Now().Add(wait + time.Duration(float64(size)/float64(t.BytesPerSecond)*float64(time.Second)))
-	t.mu.Unlock()
+	wait, _ := t.limiter.Reserve(time.Now(), size)
 	return sleep.For(t.ctx, wait)
 }
 

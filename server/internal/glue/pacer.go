@@ -6,14 +6,16 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/time/rate"
+
 	"github.com/cpnode/cpnode/internal/base/sleep"
 )
 
 const (
-	// minSpacing allows 20 requests per second. Publishing a table commit takes two requests, so 1,000 tables with the default lag need a
+	// maxRate is in requests per second. Publishing a table commit takes two requests, so 1,000 tables with the default lag need a
 	// third of that rate.
-	minSpacing = 50 * time.Millisecond
-	maxSpacing = 2 * time.Second
+	maxRate rate.Limit = 20
+	minRate rate.Limit = 0.5
 	// throttledAttempts bounds the attempts of a request that Glue throttles.
 	throttledAttempts = 4
 	requestTimeout    = 15 * time.Second
@@ -23,18 +25,19 @@ const (
 // Glue throttles a request, and raises the rate slowly afterwards.
 type pacer struct {
 	metrics *metrics
-
-	mu       sync.Mutex
-	spacing  time.Duration
-	nextSlot time.Time
+	limiter *rate.Limiter
+	mu      sync.Mutex // makes adapt atomic
 }
+
+func newPacer(m *metrics) *pacer { return &pacer{metrics: m, limiter: rate.NewLimiter(maxRate, 1)} }
 
 // do waits for the next time slot that the rate limit allows, and sends a request. A throttled request is sent up to throttledAttempts
 // times.
 func (p *pacer) do(ctx context.Context, operation string, request func(context.Context) error) (err error) {
 	for range throttledAttempts {
-		wait, spacing := p.reserve()
-		if err := sleep.For(ctx, wait); err != nil {
+		usedRate := p.limiter.Limit()
+		// Limiter.Wait would fail before ctx ends, and the callers would report that as an error of Glue.
+		if err := sleep.For(ctx, p.limiter.Reserve().Delay()); err != nil {
 			return err
 		}
 		bounded, cancel := context.WithTimeout(ctx, requestTimeout)
@@ -45,7 +48,7 @@ func (p *pacer) do(ctx context.Context, operation string, request func(context.C
 		}
 		p.metrics.countRequest(operation, err)
 		isThrottled := errors.Is(err, ErrThrottled)
-		p.adapt(spacing, isThrottled)
+		p.adapt(usedRate, isThrottled)
 		if !isThrottled {
 			break
 		}
@@ -53,25 +56,14 @@ func (p *pacer) do(ctx context.Context, operation string, request func(context.C
 	return err
 }
 
-// reserve takes the next time slot for a request, and returns the wait until the slot, and the current spacing (the minimum time between
-// requests).
-func (p *pacer) reserve() (wait, spacing time.Duration) {
+// adapt halves the rate after a throttled request, and otherwise raises the rate by 2 %. usedRate is the rate at which the request
+// was sent, so that several requests that are throttled together halve the rate only once.
+func (p *pacer) adapt(usedRate rate.Limit, isThrottled bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.spacing = max(p.spacing, minSpacing)
-	wait = max(time.Until(p.nextSlot), 0)
-	p.nextSlot = time.Now().Add(wait + p.spacing)
-	return wait, p.spacing
-}
-
-// adapt doubles the spacing (the minimum time between requests) after a throttled request, and otherwise shrinks the spacing by 2 %. used
-// is the spacing with which the request was sent, so that several requests that are throttled together halve the rate only once.
-func (p *pacer) adapt(used time.Duration, isThrottled bool) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
+	next := p.limiter.Limit() * 1.02
 	if isThrottled {
-		p.spacing = min(max(p.spacing, 2*used), maxSpacing)
-		return
+		next = min(p.limiter.Limit(), usedRate/2)
 	}
-	p.spacing -= p.spacing / 50
+	p.limiter.SetLimit(min(max(next, minRate), maxRate))
 }

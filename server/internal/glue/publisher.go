@@ -141,7 +141,7 @@ type retry struct {
 func NewPublisher(c Config) *Publisher {
 	m := newMetrics(c.Deps.Registerer)
 	cycles := worker.Metrics{Prefix: "glue_publisher", Registerer: c.Deps.Registerer}
-	return &Publisher{Config: c, worker: worker.New("glue-publisher", cycles, c.Deps), metrics: m, pacer: &pacer{metrics: m}}
+	return &Publisher{Config: c, worker: worker.New("glue-publisher", cycles, c.Deps), metrics: m, pacer: newPacer(m)}
 }
 
 // Run publishes until ctx ends. The caller must cancel ctx when the node stops being the leader.

@@ -28,6 +28,7 @@ import (
 	"github.com/cpnode/cpnode/broker/internal/migration/copies"
 	"github.com/cpnode/cpnode/broker/internal/migration/source"
 	"github.com/cpnode/cpnode/internal/base/backoff"
+	"github.com/cpnode/cpnode/internal/base/byterate"
 	"github.com/cpnode/cpnode/internal/base/sleep"
 	"github.com/cpnode/cpnode/internal/base/wake"
 	"github.com/cpnode/cpnode/ops"
@@ -71,7 +72,7 @@ type Copier struct {
 	plane   Plane
 	metrics *metrics
 	chunks  chan *chunk
-	pacer   pacer
+	limiter *byterate.Limiter // for all fetchers together
 	yielder yielder
 	running sync.WaitGroup
 
@@ -97,7 +98,7 @@ type partition struct {
 func New(plane Plane, config Config) *Copier {
 	return &Copier{
 		config: config, plane: plane, metrics: newMetrics(config.Registerer), chunks: make(chan *chunk),
-		pacer: pacer{rate: config.BytesPerSecond}, partitions: map[ops.LogRef]*partition{}, fetching: map[int32]bool{},
+		limiter: byterate.New(config.BytesPerSecond, fetchWait), partitions: map[ops.LogRef]*partition{}, fetching: map[int32]bool{},
 	}
 }
 

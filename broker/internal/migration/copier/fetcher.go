@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"math"
 	"slices"
 	"time"
 
@@ -43,7 +44,7 @@ func (f *fetcher) run(ctx context.Context) {
 		}
 		ordered := f.fetchOrder.order(partitions, time.Now())
 		share := f.shareFor(ordered)
-		maxBytes := f.pacer.burst(max(fetchBytes/fetchers, minFetchBytes), share)
+		maxBytes := f.limitFetchBytes(max(fetchBytes/fetchers, minFetchBytes), share)
 		if err := cmp.Or(f.fetch(ctx, ordered, maxBytes, share), ctx.Err()); err != nil {
 			f.warn(ctx, err)
 			drop(partitions...)
@@ -139,12 +140,18 @@ func (f *fetcher) fetch(ctx context.Context, partitions []*partition, maxBytes i
 			}
 		}
 	}
-	pause := f.pacer.charge(cost)
+	_, pause := f.limiter.Reserve(time.Now(), int64(cost)) // the time that the fetch took counts, up to fetchWait
 	if !behind || cost == 0 {
 		pause = max(pause, tailPause)
 	}
 	sleep.For(ctx, pause)
 	return f.resolveOutOfRange(ctx, outOfRange)
+}
+
+// limitFetchBytes lowers the size of a fetch to a quarter second of a share of the rate. Larger bursts delay the broker's other writes.
+func (f *fetcher) limitFetchBytes(bytes int, share float64) int {
+	quarter := int(math.Ceil(float64(f.config.BytesPerSecond) * share / 4))
+	return min(bytes, cmp.Or(quarter, bytes))
 }
 
 // handlePartition passes one partition of a response to the pipeline, and returns the bytes of its record batches.

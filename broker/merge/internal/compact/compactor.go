@@ -11,6 +11,7 @@ import (
 
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/broker/merge/internal/rewrite"
+	"github.com/cpnode/cpnode/internal/base/byterate"
 	"github.com/cpnode/cpnode/internal/base/lograte"
 	"github.com/cpnode/cpnode/internal/base/sleep"
 	"github.com/cpnode/cpnode/objectstore"
@@ -53,7 +54,7 @@ type Compactor struct {
 	transfer   *rewrite.Transfer
 	metrics    *metrics
 	logLimiter lograte.Lines
-	limiter    rateLimiter
+	limiter    *byterate.Limiter
 
 	dueSince atomic.Int64 // Unix ms of the longest overdue partition; 0 without
 	// retriedAt has the partitions whose unreadable row was tried within retryEvery. A cycle changes it before its passes.
@@ -91,7 +92,7 @@ func New(config Config, plane ControlPlane, objects objectstore.Store, prefix fu
 	c.sizes.items = min(c.sizes.items, config.MaxItems)
 	c.metrics = newMetrics(names, c.Delay)
 	c.transfer = rewrite.NewTransfer(objects, c.metrics.gets, c.metrics.read)
-	c.limiter = rateLimiter{clock: c.worker.Clock, rate: config.MaxBytesPerSecond}
+	c.limiter = byterate.New(config.MaxBytesPerSecond, 0)
 	return c
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/cpnode/cpnode/broker/merge/internal/mergetest"
+	"github.com/cpnode/cpnode/internal/base/byterate"
 	"github.com/cpnode/cpnode/internal/kafka/recordbatch"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
@@ -358,12 +359,14 @@ func TestALongPassKeepsItsLeaseAndShowsTheDelay(t *testing.T) {
 }
 
 func TestRateLimiterSpreadsBytes(t *testing.T) {
-	w := mergetest.New(t, 1)
-	p, began, done := rateLimiter{clock: w.Clock, rate: 1000}, w.Clock.Now(), make(chan struct{})
+	w := newCompacted(t, 1, ampleTable, nil)
+	c := w.compactor
+	c.limiter = byterate.New(1000, 0)
+	began, done := w.Clock.Now(), make(chan struct{})
 	go func() {
 		defer close(done)
 		for range 4 {
-			_ = p.wait(t.Context(), 1000)
+			_ = c.awaitRateLimit(t.Context(), 1000)
 		}
 	}()
 	w.AdvanceUntil(done)

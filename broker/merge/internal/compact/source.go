@@ -295,5 +295,5 @@ func (s *source) read(ctx context.Context, windows []*window, memory []byte) err
 	if err := gets.Wait(); err != nil {
 		return fmt.Errorf("reading records to compact: %w", err)
 	}
-	return s.limiter.wait(ctx, at)
+	return s.awaitRateLimit(ctx, at)
 }

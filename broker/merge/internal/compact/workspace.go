@@ -4,10 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync"
-	"time"
-
-	"github.com/jonboulle/clockwork"
 
 	"github.com/cpnode/cpnode/broker/merge/internal/latest"
 	"github.com/cpnode/cpnode/broker/merge/internal/rewrite"
@@ -82,7 +78,7 @@ func (s *scratch) ReadAt(ctx context.Context, key string, offset int64, into []b
 	if err != nil {
 		return fmt.Errorf("reading the keys of a compaction pass: %w", err)
 	}
-	return s.limiter.wait(ctx, int64(len(into)))
+	return s.awaitRateLimit(ctx, int64(len(into)))
 }
 
 func (s *scratch) clear(ctx context.Context) {
@@ -101,7 +97,7 @@ func (s *scratch) clear(ctx context.Context) {
 
 // put stores an object within the compactor's rate.
 func (c *Compactor) put(ctx context.Context, key string, content []byte) error {
-	if err := c.limiter.wait(ctx, int64(len(content))); err != nil {
+	if err := c.awaitRateLimit(ctx, int64(len(content))); err != nil {
 		return err
 	}
 	c.metrics.puts.Inc()
@@ -110,25 +106,11 @@ func (c *Compactor) put(ctx context.Context, key string, content []byte) error {
 	return c.transfer.Put(ctx, key, &body, int64(len(content)))
 }
 
-// rateLimiter limits bytes per second. It is safe for concurrent use.
-type rateLimiter struct {
-	clock clockwork.Clock
-	rate  int64 // bytes a second; 0: any
-
-	// mu guards nextAt. It is not held during the pause.
-	mu     sync.Mutex
-	nextAt time.Time // from when on the next bytes may go
-}
-
-// wait blocks until the rate allows for all earlier bytes, and then charges these.
-func (p *rateLimiter) wait(ctx context.Context, bytes int64) error {
-	if p.rate == 0 {
+// awaitRateLimit blocks until Config.MaxBytesPerSecond allows all earlier bytes, and charges these bytes.
+func (c *Compactor) awaitRateLimit(ctx context.Context, bytes int64) error {
+	pause, _ := c.limiter.Reserve(c.worker.Clock.Now(), bytes)
+	if pause == 0 {
 		return ctx.Err()
 	}
-	p.mu.Lock()
-	now := p.clock.Now()
-	pause := min(max(p.nextAt.Sub(now), 0), time.Hour) // the clock may have been set back
-	p.nextAt = now.Add(pause + time.Duration(float64(bytes)/float64(p.rate)*float64(time.Second)))
-	p.mu.Unlock()
-	return sleep.By(ctx, p.clock, pause)
+	return sleep.By(ctx, c.worker.Clock, pause)
 }

@@ -3,6 +3,7 @@
 //
 //	go run ./bench [--kafka test/e2e/kafka/peer] [--only NAME,...] [--quick] [--profile DIR]
 //
+// --peer etcd compares the control plane with etcd.
 // --kafka compares with Apache Kafka. `--only speed` prints the table of the targets for speed, and each of its rows
 // names the work that measures that row alone.
 package main
@@ -13,12 +14,15 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
+	"path/filepath"
 	"syscall"
 
 	"github.com/spf13/pflag"
 
 	"github.com/cpnode/cpnode/bench/kafka"
+	"github.com/cpnode/cpnode/bench/plane"
 	"github.com/cpnode/cpnode/bench/suite"
+	"github.com/cpnode/cpnode/server/localcluster"
 	"github.com/cpnode/cpnode/store"
 )
 
@@ -33,7 +37,7 @@ func main() {
 func run() error {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	b := suite.Benchmark{Default: suite.Kafka, MoreWorks: kafka.CheckoutWorks()}
+	b := suite.Benchmark{Default: suite.Kafka, MoreWorks: kafka.CheckoutWorks(), BuildForPeer: buildForPeer}
 	b.AddFlags(pflag.CommandLine)
 	pflag.Parse()
 	if err := b.Resolve(pflag.Args()); err != nil {
@@ -44,4 +48,15 @@ func run() error {
 		return err
 	}
 	return errors.Join(err, report.WriteTable(os.Stdout))
+}
+
+// buildForPeer builds cpnode, and also etcd unless --peer-binary is given.
+func buildForPeer(ctx context.Context, dir string, o *plane.Options) (err error) {
+	if o.RunsEtcd() && o.PeerBinary == "" {
+		if o.PeerBinary, err = plane.BuildEtcd(ctx, dir); err != nil {
+			return err
+		}
+	}
+	o.Binary = filepath.Join(dir, "cpnode")
+	return localcluster.Provide(ctx, "", o.Binary)
 }

@@ -3,8 +3,6 @@ package kafka
 import (
 	"context"
 	"fmt"
-	"os/exec"
-	"path/filepath"
 	"time"
 
 	"github.com/cpnode/cpnode/bench/plane"
@@ -12,14 +10,14 @@ import (
 	"github.com/cpnode/cpnode/server/localcluster"
 )
 
-// speedEtcd is one line of `cpnode bench --peer etcd`, on nodes that --cpnode, --serve and --profile apply to.
+// speedEtcd is one line of `go run ./bench --peer etcd`, on nodes that --cpnode, --serve and --profile apply to.
 func speedEtcd(ctx context.Context, r *run) error {
 	const clients = 64
 	r.describe("commits of 10 batches beside etcd's transactions of 10 keys, %d clients", clients)
 	r.setting("nodes without Kafka ports and without a bucket")
-	etcdPeer := filepath.Join(r.dir, "etcdpeer")
-	if out, err := exec.CommandContext(ctx, "go", "build", "-C", "tools/etcdpeer", "-o", etcdPeer).CombinedOutput(); err != nil {
-		return fmt.Errorf("building etcd, which needs the root of a checkout as the working directory: %w: %s", err, out)
+	etcdPeer, err := plane.BuildEtcd(ctx, r.dir)
+	if err != nil {
+		return err
 	}
 	length := r.length(plane.FullDuration, time.Second)
 	var runs []pair

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"strconv"
@@ -15,31 +14,12 @@ import (
 	"github.com/cpnode/cpnode/internal/net/loopback"
 )
 
-// etcdModule is where a checkout has etcd and its client.
-const etcdModule = "tools/etcdpeer"
-
 // etcd is three etcd processes with default settings, except for the size quota.
 type etcd struct {
 	*trial
 	binary  string
 	members []*exec.Cmd
 	urls    []string
-}
-
-// etcdBinary is the given one, or else builds it.
-func (r *runner) etcdBinary() string {
-	if r.options.PeerBinary != "" {
-		return r.options.PeerBinary
-	}
-	r.step("etcd: building it")
-	r.options.PeerBinary = try(r.trial, func() (string, error) { return filepath.Abs(filepath.Join(r.dir, "etcdpeer")) })
-	_, err := os.Stat(etcdModule)
-	r.expect(err == nil, "etcd is built from %s: run this in a checkout of cpnode, or give --peer-binary", etcdModule)
-	if !r.failed() {
-		out, err := exec.CommandContext(r.ctx, "go", "build", "-C", etcdModule, "-o", r.options.PeerBinary).CombinedOutput()
-		r.expect(err == nil, "build etcd: %w: %s", err, out)
-	}
-	return r.options.PeerBinary
 }
 
 // startEtcd starts a new cluster. The caller kills what has started, also after a failure.

@@ -13,13 +13,15 @@ import (
 type Options struct {
 	// Work lists the workloads, from [WorkNames].
 	Work []string
-	// Peer adds a comparison with another system, [PeerEtcd], and workloads whose nodes are processes of this
-	// program. Work may then be empty.
+	// Peer adds a comparison with another system, [PeerEtcd], and workloads whose nodes are processes of
+	// Binary. Work may then be empty.
 	Peer string
 	// PeerWork selects among those workloads: commits, reads, mixes and growth. Empty is all.
 	PeerWork []string
-	// PeerBinary is a build of tools/etcdpeer. If it is empty, that is built.
+	// PeerBinary is a build of tools/etcdpeer. It is required if [Options.RunsEtcd] is true.
 	PeerBinary string
+	// Binary is a build of cpnode. It is required if Peer is set.
+	Binary string
 	// Baseline, if set, is the binary of an earlier release, whose nodes take turns in the commits beside the peer.
 	Baseline string
 	// Nodes are the cluster sizes to measure, of 1 and 3.
@@ -94,6 +96,11 @@ const (
 	minDuration = 50 * time.Millisecond
 	maxDuration = 10 * time.Minute
 )
+
+// RunsEtcd reports whether a selected workload starts etcd.
+func (o Options) RunsEtcd() bool {
+	return o.Peer != "" && (len(o.PeerWork) == 0 || slices.Contains(o.PeerWork, "commits") || slices.Contains(o.PeerWork, "reads"))
+}
 
 // Validate names the first invalid option and its allowed values.
 func (o Options) Validate() error {

@@ -12,7 +12,7 @@ import (
 	children "github.com/cpnode/cpnode/server/localcluster"
 )
 
-// processes are three nodes that run this program or an earlier release, and an HTTP client for them.
+// processes are three nodes that run Options.Binary or an earlier release, and an HTTP client for them.
 type processes struct {
 	*trial
 	*children.Cluster
@@ -20,7 +20,7 @@ type processes struct {
 }
 
 func (r *runner) withProcesses(fn func(*processes)) {
-	r.withProcessesOf(try(r.trial, os.Executable), fn)
+	r.withProcessesOf(r.options.Binary, fn)
 }
 
 func (r *runner) withProcessesOf(binary string, fn func(*processes)) {

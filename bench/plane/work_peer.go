@@ -13,7 +13,7 @@ var aheadOfEtcd = map[int]float64{1: 1.5, 8: 2}
 
 // besideEtcd starts three processes of each system.
 func (r *runner) besideEtcd(fn func(*processes, topic, *etcd)) {
-	peer := r.startEtcd(r.etcdBinary())
+	peer := r.startEtcd(r.options.PeerBinary)
 	defer peer.kill()
 	r.withProcesses(func(p *processes) { fn(p, p.createTopic(usualPartitions), peer) })
 }

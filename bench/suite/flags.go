@@ -4,6 +4,7 @@ package suite
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"os/exec"
@@ -31,6 +32,9 @@ type Benchmark struct {
 	Self string
 	// MoreWorks are offered beside the Kafka workloads of `cpnode bench`. It may be nil.
 	MoreWorks *kafka.Works
+	// BuildForPeer builds in dir the binaries that a comparison with a peer needs, and sets their paths in the options. It is nil
+	// in cpnode, which must run without a checkout and without Go.
+	BuildForPeer func(ctx context.Context, dir string, o *plane.Options) error
 
 	suite      string
 	quick      bool
@@ -58,7 +62,7 @@ func (b *Benchmark) AddFlags(flags *pflag.FlagSet) {
 	own.StringSliceVar(&o.Work, "work", o.Work, "control plane workloads to run")
 	own.StringVar(&o.Peer, "peer", "", "compare the control plane with this system: etcd")
 	own.StringSliceVar(&o.PeerWork, "peer-work", o.PeerWork, "workloads to run with a peer")
-	own.StringVar(&o.PeerBinary, "peer-binary", "", "`binary` of tools/etcdpeer (default: one built from the checkout)")
+	own.StringVar(&o.PeerBinary, "peer-binary", "", "`binary` of tools/etcdpeer (only go run ./bench builds one by default)")
 	own.IntSliceVar(&o.Nodes, "nodes", o.Nodes, "cluster sizes, of 1 and 3")
 	own.StringVar(&o.Sync, "sync", o.Sync, "state.sync of the nodes: "+strings.Join(plane.SyncModes(), ", ")+" (interval, plus always for commit)")
 	own.DurationVar(&o.Duration, "duration", o.Duration, "length of each control plane measurement")
@@ -99,9 +103,10 @@ func (b *Benchmark) Resolve(args []string) error {
 	if b.plane.Peer == "" && (b.planeFlags.Changed("peer-work") || b.plane.PeerBinary != "") {
 		return errors.New("--peer-work and --peer-binary need --peer etcd")
 	}
-	if b.plane.Peer != "" && b.Self == "" {
-		return errors.New("--peer starts this program as a node: use `cpnode bench --peer`")
+	if b.plane.RunsEtcd() && b.plane.PeerBinary == "" && b.BuildForPeer == nil {
+		return errors.New("--peer etcd needs --peer-binary: build tools/etcdpeer in a checkout, or run `go run ./bench --peer etcd` there")
 	}
+	b.plane.Binary = b.Self
 	b.kafka.Binary = cmp.Or(b.kafka.Binary, b.Self)
 	return b.kafka.Validate()
 }

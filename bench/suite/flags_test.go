@@ -18,6 +18,7 @@ func resolve(t *testing.T, args string) (*Benchmark, error) {
 func TestFlagsSelectSuites(t *testing.T) {
 	for args, want := range map[string]string{
 		"--quick": Kafka, "--work disk": Plane, "--only tail": Kafka, "--work disk --only tail": All, "--suite all --only tail": All,
+		"--peer etcd --peer-binary etcdpeer": Plane, "--peer etcd --peer-work mixes": Plane,
 	} {
 		b, err := resolve(t, args)
 		require.NoError(t, err)
@@ -37,7 +38,7 @@ func TestBadArguments(t *testing.T) {
 		"--baseline ./missing":      "--baseline must name a cpnode binary",
 		"--peer-work all":           `--peer-work: "all" is not known; allowed are commits, reads,`,
 		"--peer-work commits":       "need --peer etcd",
-		"--peer etcd":               "use `cpnode bench --peer`",
+		"--peer etcd":               "needs --peer-binary",
 	} {
 		_, err := resolve(t, args)
 		require.ErrorContains(t, err, want)

@@ -42,7 +42,7 @@ func (b *Benchmark) Run(ctx context.Context, progress func(step string)) (*Repor
 	err := b.profiled(func() (err error) {
 		if b.suite != Kafka {
 			b.plane.Progress = progress
-			if report.Report, err = plane.Run(ctx, b.plane); progress != nil {
+			if report.Report, err = b.runPlane(ctx); progress != nil {
 				progress("")
 			}
 		}
@@ -58,6 +58,22 @@ func (b *Benchmark) Run(ctx context.Context, progress func(step string)) (*Repor
 		err = errors.Join(err, writeFile(b.markdown, report.WriteMarkdown))
 	}
 	return &report, err
+}
+
+// runPlane runs the control plane suite, after building the binaries that a comparison with a peer needs.
+func (b *Benchmark) runPlane(ctx context.Context) (*plane.Report, error) {
+	options := b.plane
+	if options.Peer != "" && b.BuildForPeer != nil {
+		dir, err := os.MkdirTemp("", "bench-binaries-")
+		if err != nil {
+			return nil, err
+		}
+		defer os.RemoveAll(dir)
+		if err := b.BuildForPeer(ctx, dir, &options); err != nil {
+			return nil, err
+		}
+	}
+	return plane.Run(ctx, options)
 }
 
 // profiled runs fn, under the CPU profiler if --cpuprofile is given.

@@ -1,4 +1,4 @@
-// Command etcdpeer is etcd and its client, for `cpnode bench --peer etcd`. It is a module of its own, so that cpnode's
+// Command etcdpeer is etcd and its client, for `go run ./bench --peer etcd`. It is a module of its own, so that cpnode's
 // does not depend on etcd.
 //
 //	etcdpeer serve FLAGS...   runs etcd with its own flags

@@ -20,13 +20,14 @@ func Command() *cobra.Command {
 		Long: `The plane suite runs nodes in this process, on real files and loopback sockets. It
 measures commits, reads and maintenance against baselines from the same run: the disk,
 Raft with a no-op state machine, and plain bbolt. It takes about 15 minutes and a few
-GiB of disk, or 90 seconds with --quick. With --peer etcd, in a source checkout, the
+GiB of disk, or 90 seconds with --quick. With --peer etcd and --peer-binary, the
 suite instead compares three cpnode processes with three etcd processes.
 
 The kafka suite runs three broker processes on a simulated bucket with S3's latency,
 and measures produce and fetch latency, throughput and requests to the bucket.`,
 		Example: "  cpnode bench --quick\n  cpnode bench --work commit,find --nodes 3 --duration 4s -o json\n" +
-			"  cpnode bench --markdown report.md\n  cpnode bench --peer etcd\n  cpnode bench --suite kafka --only tail --quick",
+			"  cpnode bench --markdown report.md\n  cpnode bench --peer etcd --peer-binary ./etcdpeer\n" +
+			"  cpnode bench --suite kafka --only tail --quick",
 	}
 	b := suite.Benchmark{Default: suite.Plane}
 	b.AddFlags(c.Flags())

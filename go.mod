@@ -5,13 +5,13 @@ go 1.27.0
 require (
 	github.com/Azure/azure-sdk-for-go/sdk/azcore v1.25.0
 	github.com/Azure/azure-sdk-for-go/sdk/azidentity v1.15.0
-	github.com/Azure/azure-sdk-for-go/sdk/storage/azblob v1.8.0
+	github.com/Azure/azure-sdk-for-go/sdk/storage/azblob v1.8.0 // held back: later releases link Apache Arrow
 	github.com/KimMachineGun/automemlimit v1.0.2
 	github.com/RoaringBitmap/roaring/v2 v2.37.0
 	github.com/anishathalye/porcupine v1.3.1
 	github.com/aws/aws-sdk-go-v2 v1.52.2
-	github.com/aws/aws-sdk-go-v2/config v1.34.7
-	github.com/aws/aws-sdk-go-v2/credentials v1.22.7
+	github.com/aws/aws-sdk-go-v2/config v1.34.7 // held back: the module proxy did not serve a dependency of the latest release
+	github.com/aws/aws-sdk-go-v2/credentials v1.22.7 // held back: the module proxy did not serve a dependency of the latest release
 	github.com/aws/aws-sdk-go-v2/service/glue v1.182.0
 	github.com/aws/aws-sdk-go-v2/service/sts v1.57.10
 	github.com/bufbuild/protocompile v0.14.1
@@ -19,8 +19,8 @@ require (
 	github.com/dustin/go-humanize v1.1.0
 	github.com/go-jose/go-jose/v4 v4.1.9
 	github.com/hashicorp/go-hclog v1.6.3
-	github.com/hashicorp/go-metrics v0.5.4
-	github.com/hashicorp/raft v1.7.3
+	github.com/hashicorp/go-metrics v0.5.4 // held back: raft-boltdb does not build with 0.7.0
+	github.com/hashicorp/raft v1.7.3 // held back: 1.8.0 needs a go-metrics that raft-boltdb cannot build with
 	github.com/hashicorp/raft-boltdb/v2 v2.3.1
 	github.com/hashicorp/raft-wal v0.4.2
 	github.com/jhump/protoreflect/v2 v2.0.1

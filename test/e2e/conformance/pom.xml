@@ -4,15 +4,16 @@
   <artifactId>conformance</artifactId>
   <version>1</version>
   <dependencies>
+    <!-- Kafka's tests and their JUnit extensions are compiled against JUnit 5. -->
     <dependency>
       <groupId>org.junit.jupiter</groupId>
       <artifactId>junit-jupiter</artifactId>
-      <version>5.13.4</version>
+      <version>5.14.4</version>
     </dependency>
     <dependency>
       <groupId>org.junit.platform</groupId>
       <artifactId>junit-platform-launcher</artifactId>
-      <version>1.13.4</version>
+      <version>1.14.4</version>
     </dependency>
     <dependency>
       <groupId>org.mockito</groupId>
@@ -22,7 +23,7 @@
     <dependency>
       <groupId>org.objenesis</groupId>
       <artifactId>objenesis</artifactId>
-      <version>3.6</version>
+      <version>3.7</version>
     </dependency>
     <dependency>
       <groupId>org.hamcrest</groupId>
@@ -136,12 +137,14 @@
           <artifactId>kafka-test-common-internal-api</artifactId>
           <version>4.4.0</version>
         </dependency>
+        <!-- This must match Kafka's log4j-core. -->
         <dependency>
           <groupId>org.apache.logging.log4j</groupId>
           <artifactId>log4j-slf4j-impl</artifactId>
           <version>2.25.5</version>
         </dependency>
-        <!-- The OAuth provider of ClientOAuthIntegrationTest. It comes last, so that Kafka's versions of shared libraries win. -->
+        <!-- The OAuth provider of ClientOAuthIntegrationTest. It comes last, so that Kafka's versions of shared libraries win.
+             The test is compiled against release 2. -->
         <dependency>
           <groupId>no.nav.security</groupId>
           <artifactId>mock-oauth2-server</artifactId>

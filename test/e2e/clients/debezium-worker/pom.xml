@@ -19,11 +19,13 @@
       <artifactId>debezium-connector-mysql</artifactId>
       <version>3.8.0.Final</version>
     </dependency>
+    <!-- ConfluentResolver.java implements the SchemaResolver of Apicurio 2, which Apicurio 3 has changed. -->
     <dependency>
       <groupId>io.apicurio</groupId>
       <artifactId>apicurio-registry-utils-converter</artifactId>
       <version>2.6.13.Final</version>
     </dependency>
+    <!-- This must match Kafka's slf4j-api 1.7. -->
     <dependency>
       <groupId>org.slf4j</groupId>
       <artifactId>slf4j-simple</artifactId>

@@ -4,6 +4,7 @@
   <artifactId>flink-client</artifactId>
   <version>1</version>
   <properties>
+    <!-- This is the newest Flink for which the Kafka connector has a release. -->
     <flink.version>2.3.0</flink.version>
   </properties>
   <dependencies>
@@ -25,7 +26,7 @@
     <dependency>
       <groupId>org.apache.flink</groupId>
       <artifactId>flink-connector-kafka</artifactId>
-      <version>5.0.0-2.2</version>
+      <version>5.1.0-2.3</version>
     </dependency>
   </dependencies>
   <build>

@@ -2,6 +2,8 @@ module github.com/cpnode/cpnode/test/e2e/clients/otel-collector
 
 go 1.27.0
 
+// Held back: the Kafka components have no release 0.168, and 0.167 needs a version of golang.org/x/exp that the module proxy
+// did not serve.
 require (
 	github.com/open-telemetry/opentelemetry-collector-contrib/exporter/fileexporter v0.165.1
 	github.com/open-telemetry/opentelemetry-collector-contrib/exporter/kafkaexporter v0.165.1

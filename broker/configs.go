@@ -104,7 +104,7 @@ func (b *Broker) checkConfig(config map[string]string) itemStatus {
 			return errorStatus(kerr.InvalidConfig, key+": the value is not UTF-8")
 		}
 	}
-	if err := ops.CheckTopicConfig(config, b.featureLevel()); err != nil {
+	if err := ops.CheckTopicConfig(config); err != nil {
 		return errorStatus(kerr.InvalidConfig, err.Message)
 	}
 	return itemStatus{}

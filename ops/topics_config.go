@@ -99,15 +99,10 @@ func checkConfig(field string, config map[string]string) error {
 	return nil
 }
 
-// CheckTopicConfig returns the error with which a cluster at the given feature level rejects a topic's config, or nil.
-func CheckTopicConfig(config map[string]string, level uint64) *Error {
-	if err, rejected := errors.AsType[*Error](checkConfig("config", config)); rejected {
-		return err
-	}
-	if needed, setting := topicconfig.NeededLevel(config); level < needed {
-		return Errorf(UnsupportedFeatureLevel, "%s: requires feature level %d; run cpnode cluster upgrade first", setting, needed)
-	}
-	return nil
+// CheckTopicConfig returns the error with which the control plane rejects a topic's config, or nil.
+func CheckTopicConfig(config map[string]string) *Error {
+	err, _ := errors.AsType[*Error](checkConfig("config", config))
+	return err
 }
 
 // checkUnset returns an INVALID_REQUEST error for the first key that cannot be unset.

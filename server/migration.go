@@ -12,15 +12,14 @@ import (
 // startMigrator starts nothing without migration.source.file; the controller then only responds to requests.
 func (w *workerSet) startMigrator() {
 	controller := migrate.New(w.plane, migrate.Config{
-		SourceFile:   w.config.Kafka.MigrationSourceFile,
-		Objects:      w.guarded,
-		ClusterID:    func() string { return w.node.Status().ClusterID },
-		FeatureLevel: w.plane.FeatureLevel,
-		Lineage:      w.node.Lineage,
-		Now:          w.node.Now,
-		Archived:     w.archived,
-		Logger:       w.logger,
-		Registerer:   w.registry,
+		SourceFile: w.config.Kafka.MigrationSourceFile,
+		Objects:    w.guarded,
+		ClusterID:  func() string { return w.node.Status().ClusterID },
+		Lineage:    w.node.Lineage,
+		Now:        w.node.Now,
+		Archived:   w.archived,
+		Logger:     w.logger,
+		Registerer: w.registry,
 
 		CheckGroupConfig: w.config.Kafka.CheckGroupConfig,
 	})

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/cpnode/cpnode/internal/base/spelling"
 	"github.com/cpnode/cpnode/ops"
@@ -41,17 +40,4 @@ func Validate(group string, set map[string]string, unset []string) error {
 		return errors.New(invalid.Message)
 	}
 	return err
-}
-
-// FeatureLevelOf returns the feature level that one of Keys requires.
-func FeatureLevelOf(key string) uint64 {
-	switch prefix, _, _ := strings.Cut(key, "."); prefix {
-	case "errors":
-		return ops.DeadLettersLevel
-	case ops.StreamsGroupType:
-		return ops.StreamsGroupsLevel
-	case ops.ShareGroupType:
-		return ops.ShareGroupsLevel
-	}
-	return ops.ConsumerGroupsLevel
 }

@@ -32,9 +32,8 @@ type Config struct {
 	// Objects is nil on a node without an object store, which migrates nothing.
 	Objects objectstore.Store
 
-	ClusterID    func() string
-	FeatureLevel func() uint64
-	Lineage      func() store.Lineage
+	ClusterID func() string
+	Lineage   func() store.Lineage
 	// Now is the clock that stamps log entries.
 	Now func() time.Time
 	// Archived reports whether the archive holds the log entry at an index, or the cluster has no archive.

@@ -110,7 +110,7 @@ func (c *Controller) checkCopyable(s *selection, name string) error {
 		return fmt.Errorf("topic %s has the fence of an earlier switch: reset max.message.bytes and compression.type at the source", name)
 	}
 	config := configOfCopy(source.Config, &ops.TopicInfo{}).values()
-	if err := cmp.Or(ops.CheckTopicConfig(config, c.config.FeatureLevel()), ops.CheckCompactionLags(config)); err != nil {
+	if err := cmp.Or(ops.CheckTopicConfig(config), ops.CheckCompactionLags(config)); err != nil {
 		return fmt.Errorf("topic %s: %s", name, err.Message)
 	}
 	return nil

@@ -26,19 +26,6 @@ func defaultTrue(k *Key) { k.Default = "true" }
 
 func brokerKey(name string) property { return func(k *Key) { k.BrokerKey = name } }
 
-// since rejects the key below a feature level, because nodes of earlier releases do not know it.
-func since(level uint64) property { return func(k *Key) { k.level = level } }
-
-// valueSince is since for one value of an older key.
-func valueSince(value string, level uint64) property {
-	return func(k *Key) {
-		if k.valueLevels == nil {
-			k.valueLevels = map[string]uint64{}
-		}
-		k.valueLevels[value] = level
-	}
-}
-
 // declare adds a key to the table. It panics on a mistake, so that no process starts with one.
 func declare[T any](key Key, parse func(string) (T, error), properties []property) Typed[T] {
 	for _, set := range properties {

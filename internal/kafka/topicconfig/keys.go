@@ -37,32 +37,19 @@ const (
 	TopicRecordNameStrategy = "io.confluent.kafka.serializers.subject.TopicRecordNameStrategy"
 )
 
-// These are feature levels. The first two are ops.KafkaLevel and ops.TablesLevel, which this package cannot import.
-const (
-	kafkaLevel        = 7
-	tablesLevel       = 9
-	tableColumnsLevel = 10
-	validationLevel   = 10
-	obsoleteKeysLevel = 10
-	columnTypesLevel  = 12
-	icebergV3Level    = 12
-	glueLevel         = 12
-)
-
 // The keys that have an effect on a diskless topic.
 var (
 	CleanupPolicy = policyList("cleanup.policy", PolicyDelete,
-		effective, brokerKey("log.cleanup.policy"), valueSince("", kafkaLevel))
+		effective, brokerKey("log.cleanup.policy"))
 	RetentionMs    = retention("retention.ms", effective, brokerKey("log.retention.ms"))
 	RetentionBytes = retention("retention.bytes", effective, brokerKey("log.retention.bytes"))
 
-	Latency = oneOf("diskless.latency", []string{LatencyInline, LatencyBucket, LatencyLow},
-		effective, valueSince(LatencyLow, kafkaLevel))
+	Latency = oneOf("diskless.latency", []string{LatencyInline, LatencyBucket, LatencyLow}, effective)
 
 	MaxMessageBytes = integer("max.message.bytes", 1048588, atLeast(0),
 		effective, brokerKey("message.max.bytes"), defaultsByBroker)
 	MaxDecompressedBytes = integer("max.decompressed.message.bytes", 2147483639, between(1, 2147483639),
-		effective, brokerKey("max.decompressed.message.bytes"), since(kafkaLevel))
+		effective, brokerKey("max.decompressed.message.bytes"))
 	TimestampType = oneOf("message.timestamp.type", []string{CreateTime, LogAppendTime},
 		effective, brokerKey("log.message.timestamp.type"))
 	TimestampAfterMaxMs = long("message.timestamp.after.max.ms", 3600000, atLeast(0),
@@ -92,26 +79,25 @@ var (
 )
 
 // DeadLetterEnable allows share groups to write their dead letters to a topic.
-var DeadLetterEnable = boolean("errors.deadletterqueue.group.enable", effective, since(kafkaLevel))
+var DeadLetterEnable = boolean("errors.deadletterqueue.group.enable", effective)
 
 // The keys that make a topic an Iceberg table.
 var (
-	TableEnable      = boolean("table.enable", effective, since(tablesLevel))
-	TableMaxLagMs    = long("table.max.lag.ms", 300000, between(1000, 43200000), effective, defaultsByBroker, since(tablesLevel))
-	TableRetentionMs = retention("table.retention.ms", effective, since(tablesLevel))
+	TableEnable      = boolean("table.enable", effective)
+	TableMaxLagMs    = long("table.max.lag.ms", 300000, between(1000, 43200000), effective, defaultsByBroker)
+	TableRetentionMs = retention("table.retention.ms", effective)
 
-	TableFormat = oneOf("table.format", []string{FormatBytes, FormatText, FormatJSON, FormatRaw},
-		effective, since(tablesLevel), valueSince(FormatJSON, tableColumnsLevel), valueSince(FormatRaw, tableColumnsLevel))
-	TableMode    = oneOf("table.mode", []string{ModeAppend, ModeUpsert}, effective, since(tableColumnsLevel))
-	TableSubject = reference("table.value.subject", effective, since(tableColumnsLevel))
-	TableMessage = reference("table.value.message", effective, since(tableColumnsLevel))
+	TableFormat  = oneOf("table.format", []string{FormatBytes, FormatText, FormatJSON, FormatRaw}, effective)
+	TableMode    = oneOf("table.mode", []string{ModeAppend, ModeUpsert}, effective)
+	TableSubject = reference("table.value.subject", effective)
+	TableMessage = reference("table.value.message", effective)
 
-	TableKeyFormat   = oneOf("table.key.format", []string{KeysAuto, KeysRaw}, effective, since(columnTypesLevel))
-	TableColumnTypes = columnTypes("table.column.types", effective, since(columnTypesLevel))
+	TableKeyFormat   = oneOf("table.key.format", []string{KeysAuto, KeysRaw}, effective)
+	TableColumnTypes = columnTypes("table.column.types", effective)
 
 	// TableFormatVersion is the version of Iceberg's table format.
-	TableFormatVersion = oneOf("table.format.version", []string{IcebergV2, IcebergV3}, effective, since(icebergV3Level))
-	TableGlueEnable    = boolean("table.glue.enable", effective, defaultTrue, since(glueLevel))
+	TableFormatVersion = oneOf("table.format.version", []string{IcebergV2, IcebergV3}, effective)
+	TableGlueEnable    = boolean("table.glue.enable", effective, defaultTrue)
 
 	// TableKeys are those that a table keeps when its topic is gone.
 	TableKeys = []*Key{
@@ -131,12 +117,12 @@ var strategies = []string{TopicNameStrategy, RecordNameStrategy, TopicRecordName
 // The keys of schema id validation have the names that Confluent gave them.
 var (
 	KeySchema = SchemaValidation{
-		Enable:   boolean("confluent.key.schema.validation", effective, since(validationLevel)),
-		Strategy: oneOf("confluent.key.subject.name.strategy", strategies, effective, since(validationLevel)),
+		Enable:   boolean("confluent.key.schema.validation", effective),
+		Strategy: oneOf("confluent.key.subject.name.strategy", strategies, effective),
 	}
 	ValueSchema = SchemaValidation{
-		Enable:   boolean("confluent.value.schema.validation", effective, since(validationLevel)),
-		Strategy: oneOf("confluent.value.subject.name.strategy", strategies, effective, since(validationLevel)),
+		Enable:   boolean("confluent.value.schema.validation", effective),
+		Strategy: oneOf("confluent.value.subject.name.strategy", strategies, effective),
 	}
 )
 
@@ -159,8 +145,8 @@ var (
 	_ = long("local.retention.ms", -2, atLeast(-2))
 	_ = integer("min.insync.replicas", 1, atLeast(1), brokerKey("min.insync.replicas"))
 	_ = boolean("preallocate")
-	_ = long("remote.copy.lag.bytes", -1, atLeast(-1), since(kafkaLevel))
-	_ = long("remote.copy.lag.ms", 0, atLeast(-1), since(kafkaLevel))
+	_ = long("remote.copy.lag.bytes", -1, atLeast(-1))
+	_ = long("remote.copy.lag.ms", 0, atLeast(-1))
 	_ = boolean("remote.log.copy.disable")
 	_ = boolean("remote.log.delete.on.disable")
 	_ = integer("segment.index.bytes", 10485760, atLeast(4))
@@ -169,7 +155,7 @@ var (
 
 // Kafka 4 dropped these keys. The declarations of topics that come from earlier releases still have them.
 var (
-	_ = boolean("message.downconversion.enable", defaultTrue, obsolete, since(obsoleteKeysLevel))
-	_ = kafkaVersion("message.format.version", "3.0-IV1", obsolete, since(obsoleteKeysLevel))
-	_ = long("message.timestamp.difference.max.ms", math.MaxInt64, atLeast(0), obsolete, since(obsoleteKeysLevel))
+	_ = boolean("message.downconversion.enable", defaultTrue, obsolete)
+	_ = kafkaVersion("message.format.version", "3.0-IV1", obsolete)
+	_ = long("message.timestamp.difference.max.ms", math.MaxInt64, atLeast(0), obsolete)
 )

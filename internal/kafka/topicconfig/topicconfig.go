@@ -46,9 +46,6 @@ type Key struct {
 	DefaultsByBroker bool
 	// Obsolete means that Kafka no longer has the key. It is described only for a topic that sets it.
 	Obsolete bool
-
-	level       uint64            // the feature level that introduced the key, or 0
-	valueLevels map[string]uint64 // likewise for single values
 }
 
 // Migrates reports whether a migration copies the key. Those of tables are left out, since a table's files stay with its cluster, and
@@ -62,9 +59,6 @@ func (k *Key) Mistake(value string) string {
 	}
 	return k.Rule
 }
-
-// Level returns the feature level that introduced the key, or 0.
-func (k *Key) Level() uint64 { return k.level }
 
 // Text returns the key's value in a config, or its default.
 func (k *Key) Text(config map[string]string) string {
@@ -124,29 +118,4 @@ func All() []*Key {
 		keys = append(keys, byName[name])
 	}
 	return keys
-}
-
-// NeededLevel returns the highest feature level that a config needs, and describes the first setting that needs it. It returns 0 if
-// every release knows all of the settings.
-func NeededLevel(config map[string]string) (level uint64, setting string) {
-	for _, name := range slices.Sorted(maps.Keys(config)) {
-		key := byName[name]
-		if key == nil {
-			continue
-		}
-		path := `config["` + name + `"]`
-		if key.level > level {
-			level = key.level
-			setting = path
-		}
-		value := config[name]
-		if key.valueLevels[value] > level {
-			level = key.valueLevels[value]
-			setting = path + " of " + value
-			if value == "" {
-				setting = path + " without a value"
-			}
-		}
-	}
-	return level, setting
 }

@@ -28,19 +28,6 @@ func TestEmptyCleanupPolicyIsNotTheDefault(t *testing.T) {
 	require.True(t, HasCleanupPolicy(map[string]string{"cleanup.policy": "delete,compact"}, PolicyCompact))
 }
 
-func TestNeededLevel(t *testing.T) {
-	for want, config := range map[string]map[string]string{
-		"":                                  {"cleanup.policy": "compact", "diskless.latency": "bucket", "unknown": ""},
-		`config["remote.copy.lag.ms"]`:      {"remote.copy.lag.ms": "1", "retention.ms": "1"},
-		`config["diskless.latency"] of low`: {"diskless.latency": "low", "remote.copy.lag.ms": "1"},
-		`config["cleanup.policy"] without a value`: {"cleanup.policy": ""},
-	} {
-		level, setting := NeededLevel(config)
-		require.Equal(t, want, setting)
-		require.Equal(t, want != "", level == kafkaLevel, setting)
-	}
-}
-
 func TestMistakesInTheTablePanic(t *testing.T) {
 	require.Panics(t, func() { boolean("preallocate") })
 	require.Panics(t, func() { long("new.key", 0, atLeast(1)) })
@@ -57,7 +44,5 @@ func TestKeysThatKafka4DroppedAreOnlyStored(t *testing.T) {
 		require.True(t, key.IsValid(c.valid), name)
 		require.False(t, key.IsValid(c.invalid), name)
 		require.False(t, key.Effective, name)
-		level, _ := NeededLevel(map[string]string{name: c.valid})
-		require.EqualValues(t, obsoleteKeysLevel, level, name)
 	}
 }

@@ -42,7 +42,7 @@ var (
 	descObjectBytes = stateDesc("cpnode_object_bytes", "Size of the objects with records, by state: live; dead (unreferenced bytes in "+
 		"objects that have live batches); deleting (objects without live batches).", "state")
 	descUnindexed = stateDesc("cpnode_files_unindexed",
-		"Objects from before feature level 8 that cpnode_object_bytes does not include yet.")
+		"Objects of an early release that cpnode_object_bytes does not include yet.")
 	descDeadAge = stateDesc("cpnode_object_dead_oldest_age_seconds",
 		"The longest time that any object with live batches has contained dead bytes; 0 if there is no such object.")
 	descFreeBytes = stateDesc("cpnode_store_free_bytes", "Size of the free pages available for reuse, by file.", "file")

@@ -147,7 +147,7 @@ var (
 	ArchiveLagging = define("archive_lagging", degraded, "the archive is not up to date",
 		"Check the object store and the leader's log. No objects are deleted until the archive has caught up.")
 	EarlierObjectsKept = define("earlier_objects_kept", info, "objects of an earlier cluster are not deleted",
-		"Once the earlier cluster is gone, run `cpnode archive claim` (feature level 7).")
+		"Once the earlier cluster is gone, run `cpnode archive claim`.")
 )
 
 // The problems of stored objects.

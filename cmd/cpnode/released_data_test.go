@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/cpnode/cpnode/ops"
 	nodes "github.com/cpnode/cpnode/server/localcluster"
 	"github.com/cpnode/cpnode/test/framework/releases"
 )
@@ -73,8 +74,11 @@ func testReleasedData(t *testing.T, file string) {
 	var want releasedData
 	require.NoError(t, exactDecoder(text).Decode(&want))
 	require.NotEmpty(t, want.Commands)
-	for _, c := range want.Commands {
+	for i, c := range want.Commands {
 		out := runOnReleasedData(t, dir, c.Line)
+		if i > 0 && strings.HasPrefix(want.Commands[i-1].Line, "restore ") && strings.HasSuffix(c.Line, " --state") {
+			expectRaisedLevel(c.Output[0].(map[string]any))
+		}
 		if c.Output != nil {
 			requireAsReleased(t, "cpnode "+c.Line+": output", c.Output, jsonValues(t, out))
 		}
@@ -100,6 +104,14 @@ func testReleasedData(t *testing.T, file string) {
 		}
 		want.testRecords(t, dir, want.Node, copyBucket(t, dir))
 	})
+}
+
+// expectRaisedLevel adjusts the header that release 0.1.0 dumped after a restore. A restore now raises the feature level, and gives
+// each partition a leader epoch that depends on the time, so the digest differs. Every stored row and field is still compared, and
+// so is the digest of the backup.
+func expectRaisedLevel(header map[string]any) {
+	header["feature_level"] = ops.PreviousFeatureLevel
+	delete(header, "digest")
 }
 
 // copyBucket lets each node find the bucket as the release left it. Release 0.1.0 stored no objects.

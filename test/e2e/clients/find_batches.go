@@ -41,7 +41,7 @@ func main() {
 // printRecords returns the offset behind the batches.
 func printRecords(content []byte, offset int64) int64 {
 	for b, rest, ok := recordbatch.Cut(content); ok && b.Intact(); b, rest, ok = recordbatch.Cut(rest) {
-		b.Place(offset)
+		b.Place(offset, 0)
 		must(0, b.EachRecord(func(offset, timestamp int64) bool { fmt.Println(offset, timestamp); return true }))
 		offset += int64(b.LastDelta()) + 1
 	}

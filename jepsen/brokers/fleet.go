@@ -29,6 +29,7 @@ type fleet struct {
 	started    int
 	startedOld int
 	stopped    map[bool]int // by whether they were killed
+	isUpgraded bool         // no more brokers of the earlier release start
 }
 
 // equipFleet gives the nodes and the brokers one configuration file, made of flags and their values.

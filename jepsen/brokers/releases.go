@@ -39,14 +39,26 @@ func (r *running) possible(fault string) string {
 // chooseRelease decides what a broker runs from its next start on.
 func (f *fleet) chooseRelease(b *localcluster.Node) {
 	b.Binary = f.run.Binary()
-	if f.run.Options.Old != "" && f.run.Random.IntN(2) == 0 {
+	if f.run.Options.Old != "" && !f.isUpgraded && f.run.Random.IntN(2) == 0 {
 		b.Binary = f.run.Options.Old
 		f.startedOld++
 	}
 }
 
-// upgradeNodes replaces the nodes of the earlier release, if any are left, and raises the feature level. That says
-// nothing of brokers, so old ones go on.
+// upgradeBrokers replaces the running brokers of the earlier release, one at a time.
+func (f *fleet) upgradeBrokers(ctx context.Context) {
+	f.isUpgraded = true
+	for _, b := range slices.Clone(f.up) {
+		if b.Binary == f.run.Options.Old {
+			f.end(ctx, b)
+			f.start(b)
+			f.awaitReady(ctx)
+		}
+	}
+}
+
+// upgradeNodes replaces the nodes of the earlier release, if any are left. It then replaces the brokers of that release, which
+// cannot serve at the new feature level, and raises the level.
 func (r *running) upgradeNodes(ctx context.Context) {
 	upgraded := 0
 	for _, n := range r.Nodes {
@@ -66,8 +78,9 @@ func (r *running) upgradeNodes(ctx context.Context) {
 	if upgraded == 0 {
 		return
 	}
+	r.fleet.upgradeBrokers(ctx)
 	must.Await(ctx, "the feature level to be raised", func() bool {
-		_, err := r.Control.ClusterUpgrade(ctx, &api.ClusterUpgradeRequest{Level: ops.FeatureLevel, AllowOlderBrokers: true})
+		_, err := r.Control.ClusterUpgrade(ctx, &api.ClusterUpgradeRequest{Level: ops.FeatureLevel})
 		return err == nil
 	})
 	fmt.Fprintf(r.Out, "%d nodes upgraded, and the feature level is %d\n", upgraded, ops.FeatureLevel)

@@ -52,8 +52,8 @@ var Small = runner.Workload{
 }
 
 // Scaling has brokers without disks go from 1 to 8 to 2 by SIGTERM and SIGKILL around each fault, and cuts them off from the
-// nodes, which have no Kafka port. With --old, two of the nodes run that earlier release for half of the time, and half of
-// the brokers that start do.
+// nodes, which have no Kafka port. With --old, two of the nodes and half of the brokers that start run that earlier
+// release for the first half of the time.
 var Scaling = runner.Workload{
 	Name: "scaling", Flags: []string{"franz-go", "old"}, CutsLinks: true,
 	Run:    test{work: (*running).scaling, flags: scalingFlags, options: eager, fleet: true}.run,

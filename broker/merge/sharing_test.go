@@ -31,10 +31,11 @@ type cluster struct {
 	stopped map[int]bool
 }
 
+// newCluster puts each broker into a zone of its own, so that all brokers take turns in one range.
 func newCluster(t *testing.T, brokers int) *cluster {
 	c := &cluster{world: newWorld(t, partitions, nil), stopped: map[int]bool{}}
-	for range brokers {
-		c.join("")
+	for zone := range brokers {
+		c.join(fmt.Sprint("zone-", zone))
 	}
 	return c
 }
@@ -122,7 +123,7 @@ func TestSharedMergingReadsEachSourceObjectOnce(t *testing.T) {
 	}{
 		"dense":              {3, dense, false, true},
 		"sparse":             {3, sparse, false, false},
-		"without zones":      {3, thirds, false, true},
+		"thirds":             {3, thirds, false, true},
 		"dense, in arrears":  {3, dense, true, true},
 		"sparse, in arrears": {3, sparse, true, false},
 		"one broker":         {1, dense, false, true},
@@ -190,7 +191,6 @@ func TestOthersTakeOverFromABrokerThatDies(t *testing.T) {
 	require.LessOrEqual(t, sources, c.Commits+2*objectsPerSlot)
 }
 
-// A follower of an earlier release is such a broker.
 func TestBrokersThatNeverMergeOnlyDelay(t *testing.T) {
 	if testing.Short() {
 		t.Skip("-short: merges for many turns of all brokers")
@@ -222,7 +222,7 @@ func TestTrickleIsSweptByOneBrokerAtATime(t *testing.T) {
 	c.Verify(0, 0)
 }
 
-// The leader of an earlier release, and `worker run merger`, merge without regard to turns.
+// `worker run merger` merges without regard to turns.
 func TestRowsThatAnotherMergerTookAreLeftToIt(t *testing.T) {
 	c := newCluster(t, 3)
 	first := int(c.mergers[0].slotOf(sourceFile{committed: c.Clock.Now().UnixMilli()}) % 3)

@@ -107,8 +107,8 @@ func TestProtobufIsServedAsWrittenAndFoundInAnySpelling(t *testing.T) {
 			}
 		}
 	}
-	want := map[string]bool{"s": false, "other": false, "canonical": true, "exponent": false}
-	require.Equal(t, want, marked, "0.4.0 does not parse a marked text")
+	want := map[string]bool{"s": false, "other": false, "canonical": true, "exponent": true}
+	require.Equal(t, want, marked, "only canonical texts are marked")
 }
 
 func TestProtobufOfAnEarlierReleaseKeepsItsID(t *testing.T) {

@@ -50,7 +50,7 @@ var icebergMutations = []mutation.Row{
 		"case s.earlierSpellings != nil:", "case s.earlierSpellings != nil && isJoined:",
 		test("./tables/internal/convert", "TestATableEqualsItsSourceOrReportsWhyNot")},
 	{"table is emptied by a truncation of one source", "tables/internal/convert/upserts_truncate.go",
-		"(!u.sources.anyHasRows() && ", "(!u.sources.hasRows[source] && ",
+		"case !u.sources.anyHasRows() && ", "case !u.sources.hasRows[source] && ",
 		test("./tables/internal/convert", "TestATruncationRemovesNoRowOfAnotherSource")},
 	{"table's rewrite leaves misfits in the other fields", "tables/internal/convert/rewrite_misfits.go",
 		"len(m.convertible) == 0 ||", "len(m.convertible) >= 0 ||",

@@ -40,7 +40,7 @@ var recordMutations = []mutation.Row{
 	{"output: cells are not escaped", "cmd/cpnode/internal/output/output.go",
 		`lists.Map(row, Printable)`, `row`, test("./cmd/cpnode/internal/output", "TestPrinterEscapes")},
 	{"retention.bytes taken for the most that stays", "pruner/retention.go",
-		"atLeast.KeepAtLeast = true", "atLeast.KeepAtLeast = false", test("./pruner", "TestRetentionBytesIsTheLeastThatStays")},
+		"KeepAtLeast: true", "KeepAtLeast: false", test("./pruner", "TestRetentionBytesIsTheLeastThatStays")},
 	{"another cluster's objects taken for orphans", "purger/orphans.go",
 		`case owner != "":`, `case owner == "none":`, test("./cmd/cpnode", "TestObjectsOfOtherClustersAreNoOrphans")},
 	{"retention moves over a classic prefix", "ops/logs_enforce_retention.go",

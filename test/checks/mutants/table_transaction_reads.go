@@ -4,8 +4,8 @@ import "github.com/cpnode/cpnode/test/framework/mutation"
 
 // transactionReadMutations are those of what consumers see of transactions, and of merging their markers.
 var transactionReadMutations = []mutation.Row{
-	{"txn reads: no cut inside a row", "broker/internal/read/isolation.go",
-		"return b.offset < p.end()", "return true", test(readPath, "TestReadCommittedEndsInsideARow")},
+	{"txn reads: no cut inside a row", "broker/internal/read/fetch.go",
+		"case b.offset >= p.end():", "case false:", test(readPath, "TestReadCommittedEndsInsideARow")},
 	{"txn reads: aborted list from the row's first offset", "broker/internal/read/find.go",
 		"c.transactions = transactionsOf(found, withTransactions)",
 		"c.transactions = transactionsOf(found, withTransactions)\n\tc.aborted = filter(c.aborted, func(a store.Abort) bool { return a.FirstOffset >= found.Batches[0].BaseOffset })",

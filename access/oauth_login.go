@@ -28,9 +28,9 @@ func (g *Guard) AcceptsOAuth() bool { return g.oauth != nil }
 // Mechanisms are those of SASL that a client may use with this guard.
 func (g *Guard) Mechanisms(peer Peer) []string {
 	if g.oauth != nil && peer.Private && peer.enables(OAuthBearer) {
-		return append(peer.Mechanisms(), OAuthBearer)
+		return append(peer.mechanisms(), OAuthBearer)
 	}
-	return peer.Mechanisms()
+	return peer.mechanisms()
 }
 
 const reasonNoOAuth = "OAuth is not configured: set sasl.oauthbearer.expected.issuer and sasl.oauthbearer.expected.audience"

@@ -15,8 +15,8 @@ import (
 // Plain is the SASL mechanism that sends the password itself.
 const Plain = "PLAIN"
 
-// Mechanisms are those of SASL that a client may use on its connection with a password. See also Guard.Mechanisms.
-func (p *Peer) Mechanisms() []string {
+// mechanisms are those of SASL that a client may use on its connection with a password. See also Guard.Mechanisms.
+func (p *Peer) mechanisms() []string {
 	mechanisms := []string{ops.ScramSHA256, ops.ScramSHA512}
 	if p.Private {
 		mechanisms = slices.Insert(mechanisms, 0, Plain)

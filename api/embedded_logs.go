@@ -23,7 +23,7 @@ type LogChanges struct {
 type LogSource struct {
 	// Watch is [Embedded.WatchLogs]. A node has the state, and reports the changes of all partitions.
 	Watch func(context.Context) iter.Seq[LogChanges]
-	// Follow is [Remote.FollowLogs]. A stateless broker subscribes to the partitions that it needs.
+	// Follow is Remote.followLogs. A stateless broker subscribes to the partitions that it needs.
 	Follow func(notify func(LogChanges)) *LogSubscription
 }
 

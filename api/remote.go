@@ -151,7 +151,7 @@ func (r *Remote) Settings() ops.Settings { return r.facts.Load().Settings }
 // It admits nobody while it does not know those: see [access.Mirror].
 func (r *Remote) Guard() *access.Guard { return r.mirror.Guard() }
 
-// Moved returns a channel that is closed when the feed next reports a change. [Remote.FollowLogs] tells which logs have changed.
+// Moved returns a channel that is closed when the feed next reports a change. [Remote.LogSource] tells which logs have changed.
 func (r *Remote) Moved() <-chan struct{} { return r.moved.Next() }
 
 // Stateless reports that this control plane has no local state, so that Watch does not begin with the topics.

@@ -16,14 +16,14 @@ type LogSubscription struct {
 	logs map[ops.LogRef]struct{}
 }
 
-// LogSource returns FollowLogs as the source of changed partitions.
-func (r *Remote) LogSource() LogSource { return LogSource{Follow: r.FollowLogs} }
+// LogSource returns followLogs as the source of changed partitions.
+func (r *Remote) LogSource() LogSource { return LogSource{Follow: r.followLogs} }
 
-// FollowLogs calls notify with the changes of the partitions that are added to the subscription, and maybe of others.
+// followLogs calls notify with the changes of the partitions that are added to the subscription, and maybe of others.
 // Stale reads see a change before it is reported, and the Remote's own commits are reported before they return. A
 // partition is also reported soon after it was added, in case it changed meanwhile. notify is called from several
 // goroutines, and must not block.
-func (r *Remote) FollowLogs(notify func(LogChanges)) *LogSubscription {
+func (r *Remote) followLogs(notify func(LogChanges)) *LogSubscription {
 	s := &LogSubscription{all: &r.logs, notify: notify, logs: map[ops.LogRef]struct{}{}}
 	r.logs.mu.Lock()
 	defer r.logs.mu.Unlock()

@@ -41,7 +41,7 @@ func openBucket(ctx context.Context, c *Config) (Store, error) {
 		c.Logger.Warn("object store: the path of the endpoint is not used; set the bucket and the "+
 			"prefix with their own config keys", "endpoint", c.S3.Endpoint, "path", u.Path)
 	}
-	if s.KeepsVersions(ctx) {
+	if s.keepsVersions(ctx) {
 		s.hazards.noteVersioning()
 	}
 	return s, nil

@@ -155,9 +155,9 @@ func listOne(ctx context.Context, client *minio.Client, bucket, prefix string) e
 	return ctx.Err()
 }
 
-// KeepsVersions reports whether the bucket is versioned, so that deletes free no space. It is false if the
+// keepsVersions reports whether the bucket is versioned, so that deletes free no space. It is false if the
 // credentials lack permission to check.
-func (s *S3) KeepsVersions(ctx context.Context) bool {
+func (s *S3) keepsVersions(ctx context.Context) bool {
 	versions, err := s.client.GetBucketVersioning(ctx, s.bucket)
 	return err == nil && versions.Enabled()
 }

@@ -183,7 +183,7 @@ func TestWrongDataDirectory(t *testing.T) {
 
 		require.NoError(t, os.WriteFile(filepath.Join(config.DataDir, datadir.IdentityFile), []byte(`{"format": 3}`), 0o600))
 		_, err = Open(config)
-		require.ErrorIs(t, err, ErrNewerRelease)
+		require.ErrorIs(t, err, datadir.ErrNewerRelease)
 		require.NoError(t, os.WriteFile(filepath.Join(config.DataDir, datadir.IdentityFile), []byte(`{"format": 1}`), 0o600))
 		_, err = Open(config)
 		require.ErrorIs(t, err, ErrNotDataDir)

@@ -93,7 +93,7 @@ func (c *core) fail(err error) error {
 // markStateCorrupt records in node.json that the state must not be used again, if err means that it is corrupt or has
 // diverged. The next start then replaces the state.
 func (c *core) markStateCorrupt(err error) {
-	if !errors.Is(err, store.ErrCorrupt) && !errors.Is(err, ErrDiverged) {
+	if !errors.Is(err, store.ErrCorrupt) && !errors.Is(err, errDiverged) {
 		return
 	}
 	if err := c.updateIdentity(func(id *datadir.Identity) { id.Corrupt = err.Error() }); err != nil {

@@ -30,13 +30,10 @@ var (
 // LogDisk stores raft's entries, term and vote in place of files: see Surroundings.
 type LogDisk = raftlog.Disk
 
-// LogReport is the result of CheckLog.
+// LogReport is the result of CheckLogInChild.
 type LogReport = raftlog.Report
 
-// CheckLog verifies the raft log of a stopped node: see [raftlog.Check].
-func CheckLog(path string) (LogReport, error) { return raftlog.Check(path) }
-
-// CheckLogInChild runs CheckLog in a child process: see [raftlog.CheckInChild].
+// CheckLogInChild verifies the raft log of a stopped node in a child process: see [raftlog.CheckInChild].
 func CheckLogInChild(ctx context.Context, child store.Child, path string) (LogReport, error) {
 	return raftlog.CheckInChild(ctx, child, path)
 }

@@ -12,14 +12,10 @@ import (
 var (
 	// ErrNotDataDir means that the directory contains something other than a node's data.
 	ErrNotDataDir = datadir.ErrNotDataDir
-	// ErrNotEmpty means that the target directory of a restore is not empty.
-	ErrNotEmpty = datadir.ErrNotEmpty
 	// ErrOtherNode means that the directory belongs to a node with another ID.
 	ErrOtherNode = datadir.ErrOtherNode
 	// ErrOtherCluster means that the state file belongs to another cluster than the directory.
 	ErrOtherCluster = datadir.ErrOtherCluster
-	// ErrNewerRelease means that the directory has a format of a newer release.
-	ErrNewerRelease = datadir.ErrNewerRelease
 )
 
 // These are the result types of the functions below, which work on the directory of a stopped node.

@@ -268,7 +268,7 @@ func TestRecoverRefusesAStateThatIsNotedAsBad(t *testing.T) {
 		require.NoError(t, err)
 		ready(t, n)
 		createTopic(t, n)
-		n.fail(fmt.Errorf("%w: at log entry 5", ErrDiverged))
+		n.fail(fmt.Errorf("%w: at log entry 5", errDiverged))
 		require.NoError(t, n.Close())
 		files := dirFiles(t, config.DataDir)
 		for _, dry := range []bool{true, false} {

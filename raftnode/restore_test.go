@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/cpnode/cpnode/raftnode/datadir"
 	"github.com/cpnode/cpnode/store"
 	"github.com/cpnode/cpnode/test/framework/simtime"
 )
@@ -83,7 +84,7 @@ func TestRestoreRefuses(t *testing.T) {
 		require.NoError(t, os.Mkdir(used, 0o700))
 		require.NoError(t, os.WriteFile(filepath.Join(used, "photo.jpg"), nil, 0o600))
 		_, err := RestoreDir(bytes.NewReader(stream), used, self)
-		require.ErrorIs(t, err, ErrNotEmpty)
+		require.ErrorIs(t, err, datadir.ErrNotEmpty)
 		require.ErrorContains(t, err, "contains photo.jpg")
 		require.FileExists(t, filepath.Join(used, "photo.jpg"))
 

@@ -15,9 +15,9 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// ErrDiverged is wrapped by the error of a node that has stopped because its state differs from that of a quorum, or
+// errDiverged is wrapped by the error of a node that has stopped because its state differs from that of a quorum, or
 // because no quorum has the same state.
-var ErrDiverged = errors.New("the state has diverged from other nodes")
+var errDiverged = errors.New("the state has diverged from other nodes")
 
 // checkpoint is the digest of the state at one log index. It is the same on all nodes unless one has diverged.
 type checkpoint struct {
@@ -117,13 +117,13 @@ func (d *divergence) compare(mine checkpoint) {
 		case inMinority:
 			d.fail(fmt.Errorf("%w: at log entry %d this node has digest %s, a majority of the voters %s; restart it to fetch "+
 				"the state from another node",
-				ErrDiverged, mine.Index, mine.Digest, v.digest))
+				errDiverged, mine.Index, mine.Digest, v.digest))
 			return
 		case divided:
 			sleep.For(d.ctx, noQuorumGrace)
 			d.fail(fmt.Errorf("%w: at log entry %d no majority of the voters has the same digest, this node has %s; "+
 				"run cpnode check on each node's directory: see Diverged cluster in docs/operating.md",
-				ErrDiverged, mine.Index, mine.Digest))
+				errDiverged, mine.Index, mine.Digest))
 			return
 		}
 		sleep.For(d.ctx, compareRetry)

@@ -52,7 +52,7 @@ func Check(path string) (Report, error) {
 	db, err := bbolt.Open(path, 0, &bbolt.Options{ReadOnly: true, Timeout: engine.DefaultLockTimeout, FreelistType: bbolt.FreelistMapType})
 	switch {
 	case errors.Is(err, bolterrors.ErrTimeout):
-		return r, fmt.Errorf("%w: %s", ErrLocked, path)
+		return r, fmt.Errorf("%w: %s", errLocked, path)
 	case err != nil:
 		return r, err
 	}

@@ -53,7 +53,7 @@ func (c *checker) checkRegistrations() {
 		c.checkReplicaSets(k, &r)
 		c.checkSeal(k, &r)
 		for _, id := range r.Replicas {
-			c.expectIndexRow(bucketReplicas, appendReplicaKey(nil, id, k), appendBool(nil, r.InISR(id)))
+			c.expectIndexRow(bucketReplicas, appendReplicaKey(nil, id, k), appendBool(nil, r.inISR(id)))
 		}
 	})
 	counted := map[TopicID]int64{}
@@ -80,11 +80,11 @@ func (c *checker) checkReplicaSets(k LogKey, r *Registration) {
 	if len(replicas) == 0 || len(slices.Compact(replicas)) != len(r.Replicas) {
 		bad("the replica list is empty or has duplicates")
 	}
-	inReplicaOrder := slices.DeleteFunc(slices.Clone(r.Replicas), func(id int32) bool { return !r.InISR(id) })
+	inReplicaOrder := slices.DeleteFunc(slices.Clone(r.Replicas), func(id int32) bool { return !r.inISR(id) })
 	if !slices.Equal(inReplicaOrder, r.ISR) {
 		bad("the ISR is not an ordered subset of the replicas")
 	}
-	if r.Leader != NoLeader && !r.InISR(r.Leader) {
+	if r.Leader != NoLeader && !r.inISR(r.Leader) {
 		bad("the leader is not in the ISR")
 	}
 }

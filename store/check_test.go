@@ -314,7 +314,7 @@ func TestCheckThatCannotRead(t *testing.T) {
 	require.ErrorIs(t, err, os.ErrNotExist)
 	s := openTest(t)
 	_, err = Check(s.Path())
-	require.ErrorIs(t, err, ErrLocked)
+	require.ErrorIs(t, err, errLocked)
 }
 
 func TestReportIsBounded(t *testing.T) {

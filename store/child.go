@@ -21,9 +21,9 @@ import (
 const childArg = "cpnode-child-task"
 
 var (
-	// ErrNoChild means that this executable does not call ChildMain, so starting it again would run a second instance
+	// errNoChild means that this executable does not call ChildMain, so starting it again would run a second instance
 	// of the program instead of the task.
-	ErrNoChild = errors.New("no child process: main does not call store.ChildMain, and no other command is set")
+	errNoChild = errors.New("no child process: main does not call store.ChildMain, and no other command is set")
 	// ErrChildDied means that the child process crashed, was killed or timed out.
 	ErrChildDied = errors.New("child process died")
 )
@@ -97,7 +97,7 @@ func (c Child) Run(ctx context.Context, limit time.Duration, task string, args .
 	command := c.Command
 	if command == "" {
 		if !childCalled.Load() {
-			return nil, ErrNoChild
+			return nil, errNoChild
 		}
 		var err error
 		if command, err = os.Executable(); err != nil {

@@ -63,7 +63,7 @@ func TestChild(t *testing.T) {
 	childCalled.Store(false)
 	defer childCalled.Store(true)
 	_, err = Child{}.Run(ctx, time.Minute, "test-echo")
-	require.ErrorIs(t, err, ErrNoChild)
+	require.ErrorIs(t, err, errNoChild)
 }
 
 func TestCheckInChild(t *testing.T) {

@@ -76,5 +76,5 @@ func TestCompactOfAFileInUse(t *testing.T) {
 	o := boot("a")
 	o.LockTimeout = 1
 	_, _, err := Compact(w.s.Path(), o)
-	require.ErrorIs(t, err, ErrLocked)
+	require.ErrorIs(t, err, errLocked)
 }

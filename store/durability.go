@@ -12,8 +12,8 @@ import (
 
 // Errors that Open, transactions and snapshot streams wrap.
 var (
-	// ErrLocked: another process has the file open.
-	ErrLocked = engine.ErrLocked
+	// errLocked: another process has the file open.
+	errLocked = engine.ErrLocked
 	// ErrSchema: the file was written by a release with another layout.
 	ErrSchema = engine.ErrSchema
 	// ErrClosed: the store was closed.

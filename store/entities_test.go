@@ -209,7 +209,7 @@ func TestFilesAfter(t *testing.T) {
 		})
 		require.Equal(t, []uint64{3, 4, 5}, ids)
 		replays := collect(t, func(fn func([2]int64) bool) error {
-			return tx.Replays(func(id uint64, clock int64) bool { return fn([2]int64{int64(id), clock}) })
+			return tx.ReplaysFrom(0, func(id uint64, clock int64) bool { return fn([2]int64{int64(id), clock}) })
 		})
 		require.Equal(t, [][2]int64{{1, 10}, {2, 20}, {3, 30}, {5, 50}}, replays)
 	}

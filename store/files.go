@@ -226,13 +226,8 @@ func (tx *ReadTx) Replay(fileID uint64) (Replay, bool, error) {
 	return getRow(tx, bucketReplays, appendID(tx.key[:0], fileID), decodeReplay)
 }
 
-// Replays calls fn with the file id and time of each replay, oldest first, until fn returns false. fn must not drop
-// replays.
-func (tx *ReadTx) Replays(fn func(fileID uint64, clockMs int64) bool) error {
-	return tx.ReplaysFrom(0, fn)
-}
-
-// ReplaysFrom is like Replays, but starts at the given file id.
+// ReplaysFrom calls fn with the file id and time of each replay from the given file id on, oldest first, until fn returns false.
+// fn must not drop replays.
 func (tx *ReadTx) ReplaysFrom(from uint64, fn func(fileID uint64, clockMs int64) bool) error {
 	return tx.scan(bucketReplays, appendID(nil, from), func(key, payload []byte) (bool, error) {
 		p, err := decodeReplay(key, payload)

@@ -53,6 +53,6 @@ func TestTopicIDText(t *testing.T) {
 	for _, bad := range []string{"", "x", canonical[:35], canonical + "0", "0194f0e2x7a3c-4d5e-8f90-a1b2c3d4e5f6",
 		"0194f0e2-7a3c-4d5e-8f90-a1b2c3d4e5fg", "AZTw4no8TV6PkKGyw9Tl9h", "AZTw4no8TV6PkKGyw9Tl9", "AZTw4no8TV6PkKGyw9Tl9+", "AZTw4no8TV6PkKGyw9Tl\n9g"} {
 		_, err := ParseTopicID(bad)
-		require.ErrorIs(t, err, ErrTopicID, bad)
+		require.ErrorIs(t, err, errTopicID, bad)
 	}
 }

@@ -17,8 +17,8 @@ type EpochStart struct {
 // those of a Registration, which belong to brokers with local logs.
 type LeaderEpochs []EpochStart
 
-// MaxLeaderEpochs bounds the history of a log.
-const MaxLeaderEpochs = 32
+// maxLeaderEpochs bounds the history of a log.
+const maxLeaderEpochs = 32
 
 // Latest returns the newest epoch, or the zero value if there is none.
 func (h LeaderEpochs) Latest() EpochStart {
@@ -56,7 +56,7 @@ func (h LeaderEpochs) End(epoch int32, highWatermark int64) (found int32, end in
 func (h LeaderEpochs) withEpoch(next EpochStart) LeaderEpochs {
 	h = slices.DeleteFunc(slices.Clone(h), func(e EpochStart) bool { return e.StartOffset >= next.StartOffset })
 	h = append(h, next)
-	if len(h) > MaxLeaderEpochs {
+	if len(h) > maxLeaderEpochs {
 		h[1].StartOffset = h[0].StartOffset
 		return h[1:]
 	}
@@ -129,8 +129,8 @@ func readLeaderEpochs(r *rowReader) *LeaderEpochs {
 func (c *checker) checkLeaderEpochs(k LogKey, l *Log) {
 	h := l.LeaderEpochs()
 	before := EpochStart{StartOffset: -1}
-	if len(h) > MaxLeaderEpochs {
-		c.problem("log %s-%d: has %d leader epochs, more than %d", k.Topic, k.Partition, len(h), MaxLeaderEpochs)
+	if len(h) > maxLeaderEpochs {
+		c.problem("log %s-%d: has %d leader epochs, more than %d", k.Topic, k.Partition, len(h), maxLeaderEpochs)
 	}
 	for _, e := range h {
 		switch {

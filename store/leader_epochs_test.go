@@ -54,16 +54,16 @@ func TestMergedListsAndEpochsShareARow(t *testing.T) {
 // However many restores follow, no epoch seems to end later than it did.
 func TestFullHistoryHidesNoTruncation(t *testing.T) {
 	var l Log
-	const epochs = 3 * MaxLeaderEpochs
+	const epochs = 3 * maxLeaderEpochs
 	for epoch := range int32(epochs) {
 		l.HighWatermark += 10
 		l.beginEpoch(epoch + 1)
 	}
 	h := l.LeaderEpochs()
-	require.Len(t, h, MaxLeaderEpochs)
+	require.Len(t, h, maxLeaderEpochs)
 	for epoch := range int32(epochs) {
 		found, end := h.End(epoch, l.HighWatermark)
-		if epoch > epochs-MaxLeaderEpochs {
+		if epoch > epochs-maxLeaderEpochs {
 			require.Equal(t, []int64{int64(epoch), 10 * int64(epoch+1)}, []int64{int64(found), end})
 			require.Equal(t, epoch, h.At(end-1))
 		} else {

@@ -108,7 +108,7 @@ func TestOpenGoesByTheRecords(t *testing.T) {
 			if c.want == 0 {
 				require.ErrorIs(t, err, ErrCorrupt)
 				if c.noChild {
-					require.ErrorIs(t, err, ErrNoChild)
+					require.ErrorIs(t, err, errNoChild)
 				}
 				return
 			}
@@ -162,7 +162,7 @@ func TestExchangedFileIsVerified(t *testing.T) {
 	childCalled.Store(false)
 	_, err = Open(path, boot("a"))
 	childCalled.Store(true)
-	require.ErrorIs(t, err, ErrNoChild)
+	require.ErrorIs(t, err, errNoChild)
 	_, err = Open(path, boot("a"))
 	require.ErrorContains(t, err, "older than its records")
 }

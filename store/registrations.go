@@ -117,11 +117,11 @@ func (tx *WriteTx) indexReplicas(k LogKey, old, r *Registration) error {
 		}
 	}
 	for _, id := range r.Replicas {
-		if slices.Contains(old.Replicas, id) && old.InISR(id) == r.InISR(id) {
+		if slices.Contains(old.Replicas, id) && old.inISR(id) == r.inISR(id) {
 			continue
 		}
 		key := appendReplicaKey(tx.arena.Buf(replicaKeySize), id, k)
-		tx.putRaw(bucketReplicas, key, appendBool(tx.arena.Buf(1+engine.CRCSize), r.InISR(id)))
+		tx.putRaw(bucketReplicas, key, appendBool(tx.arena.Buf(1+engine.CRCSize), r.inISR(id)))
 	}
 	return nil
 }

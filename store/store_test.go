@@ -75,7 +75,7 @@ func TestClosed(t *testing.T) {
 func TestLocked(t *testing.T) {
 	s := openTest(t)
 	_, err := Open(s.Path(), Options{LockTimeout: 10 * time.Millisecond})
-	require.ErrorIs(t, err, ErrLocked)
+	require.ErrorIs(t, err, errLocked)
 	require.ErrorContains(t, err, s.Path())
 }
 

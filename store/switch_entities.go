@@ -76,8 +76,8 @@ type Registration struct {
 	TwoLineages bool
 }
 
-// InISR reports whether the broker is in the ISR.
-func (r *Registration) InISR(broker int32) bool { return slices.Contains(r.ISR, broker) }
+// inISR reports whether the broker is in the ISR.
+func (r *Registration) inISR(broker int32) bool { return slices.Contains(r.ISR, broker) }
 
 // SealProducer is one remembered batch of an idempotent producer, handed over from the classic log when it was sealed.
 type SealProducer struct {

@@ -10,8 +10,8 @@ import (
 // TopicID is a Kafka topic id, a UUID. The zero UUID is not a topic.
 type TopicID [16]byte
 
-// ErrTopicID is returned for text that is neither a canonical UUID nor Kafka's 22-character base64 form of one.
-var ErrTopicID = errors.New("must be a UUID (8-4-4-4-12 hex digits) or its 22-character base64 form")
+// errTopicID is returned for text that is neither a canonical UUID nor Kafka's 22-character base64 form of one.
+var errTopicID = errors.New("must be a UUID (8-4-4-4-12 hex digits) or its 22-character base64 form")
 
 // ParseTopicID reads a canonical UUID or Kafka's URL-safe, unpadded base64 form.
 func ParseTopicID(s string) (TopicID, error) {
@@ -19,17 +19,17 @@ func ParseTopicID(s string) (TopicID, error) {
 	switch len(s) {
 	case 22:
 		if n, err := base64.RawURLEncoding.Strict().Decode(id[:], []byte(s)); err != nil || n != len(id) {
-			return TopicID{}, ErrTopicID
+			return TopicID{}, errTopicID
 		}
 		return id, nil
 	case 36:
 		parsed, err := uuid.Parse(s) // of the forms that it accepts, only the canonical one has this length
 		if err != nil {
-			return TopicID{}, ErrTopicID
+			return TopicID{}, errTopicID
 		}
 		return TopicID(parsed), nil
 	}
-	return TopicID{}, ErrTopicID
+	return TopicID{}, errTopicID
 }
 
 // IsZero reports whether id is the zero UUID.
@@ -56,7 +56,7 @@ func (id *TopicID) UnmarshalText(text []byte) (err error) {
 // UnmarshalBinary reads the 16 bytes of a UUID.
 func (id *TopicID) UnmarshalBinary(b []byte) error {
 	if len(b) != len(id) {
-		return ErrTopicID
+		return errTopicID
 	}
 	copy(id[:], b)
 	return nil

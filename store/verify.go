@@ -148,7 +148,7 @@ func (c Child) verify(path, metas string) (v verifyResult, err error) {
 	switch {
 	case errors.Is(err, ErrChildDied):
 		return verifyResult{Problem: err.Error()}, nil
-	case errors.Is(err, ErrNoChild):
+	case errors.Is(err, errNoChild):
 		return v, fmt.Errorf("%w: %s was not closed cleanly and may have lost writes: it cannot be verified without a child process: %w",
 			ErrCorrupt, path, err)
 	}

@@ -51,7 +51,7 @@ func (g *Gate) AppendFetched(ref ops.LogRef, leaderEpoch int32, batches []Batch,
 // begins below the seal.
 func (g *Gate) AppendConsolidated(ref ops.LogRef, batches []Batch) error {
 	return g.withSharedLock(ref, func(p *partition) error {
-		if !p.reg.ConsolidationActive() {
+		if !p.reg.consolidationActive() {
 			return ErrFencedLeaderEpoch
 		}
 		marked := slices.Clone(batches)

@@ -260,7 +260,7 @@ func (p *partition) locateDiskless(r *ReadRequest, remoteEnd int64, result ReadR
 	switch {
 	case r.Offset < result.LogStart:
 		return ReadResult{}, 0, outOfRange(r.Offset, result.LogStart, max(remoteEnd, p.log.EndOffset()))
-	case p.log != nil && p.reg.ConsolidationActive() && p.log.LocalLogStartOffset() <= r.Offset && r.Offset < p.log.EndOffset():
+	case p.log != nil && p.reg.consolidationActive() && p.log.LocalLogStartOffset() <= r.Offset && r.Offset < p.log.EndOffset():
 		result.Tier = TierLocal
 		result.HighWatermark = p.log.EndOffset()
 		return result, p.log.EndOffset(), nil

@@ -28,9 +28,9 @@ func (r *Registration) Sealed() bool { return r.Seal() >= 0 }
 // Pending reports whether the switch has begun but the seal is not committed yet.
 func (r *Registration) Pending() bool { return r.Seal() == store.SwitchPending }
 
-// ConsolidationActive reports whether the partition's records are copied from diskless storage to local logs, from where
+// consolidationActive reports whether the partition's records are copied from diskless storage to local logs, from where
 // they are uploaded to remote storage.
-func (r *Registration) ConsolidationActive() bool {
+func (r *Registration) consolidationActive() bool {
 	return ops.ConsolidationActiveFor(r.State, r.TopicConfig)
 }
 

@@ -311,7 +311,7 @@ func (p *partition) planFetchers(brokerID int32) *fetchPlan {
 	return &fetchPlan{
 		leader: r.Leader, epoch: r.LeaderEpoch,
 		classic:       online && !leads && r.Leader >= 0 && !p.isClassicFetchDone(brokerID),
-		consolidation: online && r.ConsolidationActive() && (!belowSeal || leads),
+		consolidation: online && r.consolidationActive() && (!belowSeal || leads),
 		rebuild:       belowSeal && leads,
 	}
 }

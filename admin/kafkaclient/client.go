@@ -35,7 +35,7 @@ const (
 
 // Why a broker did not let a client in.
 var (
-	ErrUnreachable = errors.New("no Kafka broker is reachable")
+	errUnreachable = errors.New("no Kafka broker is reachable")
 	ErrHungUp      = errors.New("the broker closed the connection")
 	ErrLogin       = errors.New("the user name or the password is wrong")
 	ErrToken       = errors.New("the broker rejected the OAuth token; its log gives the reason")
@@ -125,9 +125,9 @@ func explain(c Config, err error) error {
 	case errors.As(err, new(x509.UnknownAuthorityError)):
 		return fmt.Errorf("%s: %w; specify its CA with --ca-file or ssl.truststore.location", at, err)
 	case dial != nil && dial.Op == "dial":
-		return fmt.Errorf("%w at %s: %w", ErrUnreachable, at, dial.Err)
+		return fmt.Errorf("%w at %s: %w", errUnreachable, at, dial.Err)
 	case errors.Is(err, context.DeadlineExceeded):
-		return fmt.Errorf("%w at %s: no response; is it a Kafka listener?", ErrUnreachable, at)
+		return fmt.Errorf("%w at %s: no response; is it a Kafka listener?", errUnreachable, at)
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, syscall.ECONNRESET), errors.Is(err, syscall.EPIPE),
 		errors.As(err, new(*kgo.ErrFirstReadEOF)):
 		return fmt.Errorf("%s: %w", at, ErrHungUp)

@@ -16,8 +16,8 @@ const (
 	MaxFieldBytes = 1 << 20
 	// minFieldBytes is the size of a transaction marker's key, which must not be truncated.
 	minFieldBytes = 4
-	// MaxFilterBytes bounds the text of a filter, and the name of its field.
-	MaxFilterBytes = 1024
+	// maxFilterBytes bounds the text of a filter, and the name of its field.
+	maxFilterBytes = 1024
 )
 
 // RecordsRequest asks for a page of a topic's records, merged by timestamp and in order within each partition.
@@ -61,10 +61,10 @@ func (r *RecordsRequest) Validate() error {
 		return ops.Errorf(ops.InvalidRequest, "limit: must be from 1 to %d", MaxRecords)
 	case r.FieldBytes < minFieldBytes || r.FieldBytes > MaxFieldBytes/r.Limit:
 		return ops.Errorf(ops.InvalidRequest, "field_bytes: must be from %d to %d with this limit", minFieldBytes, MaxFieldBytes/r.Limit)
-	case len(r.Filter) > MaxFilterBytes:
-		return ops.Errorf(ops.InvalidRequest, "filter: must be at most %d bytes", MaxFilterBytes)
-	case len(r.Field) > MaxFilterBytes:
-		return ops.Errorf(ops.InvalidRequest, "field: must be at most %d bytes", MaxFilterBytes)
+	case len(r.Filter) > maxFilterBytes:
+		return ops.Errorf(ops.InvalidRequest, "filter: must be at most %d bytes", maxFilterBytes)
+	case len(r.Field) > maxFilterBytes:
+		return ops.Errorf(ops.InvalidRequest, "field: must be at most %d bytes", maxFilterBytes)
 	case len(r.Ranges) > MaxPartitions:
 		return ops.Errorf(ops.InvalidRequest, "ranges: must be at most %d", MaxPartitions)
 	}

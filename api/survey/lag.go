@@ -22,17 +22,8 @@ type PartitionLag struct {
 
 // Lags calls fn with a group's lag in each live partition of the topics in which it has committed, starting at from. It
 // decrements *rows for each partition. If *rows runs out, it returns the key at which to resume, and otherwise nil.
-// [Surveyor.Lags] also takes into account the group's assignments, and transaction markers that were flushed to objects.
-func Lags(
-	tx *store.ReadTx, group uint64, from store.LogKey, rows *int, nowMs int64, fn func(PartitionLag),
-) (next *store.LogKey, err error) {
-	q := lagQuery{tx: tx, group: group, gaps: new(gapCache), rows: rows, nowMs: nowMs, fn: fn}
-	return q.run(from)
-}
-
-// Lags is like the function [Lags], but also covers the topics that are assigned to the group's members. For a share group
-// that has an assignment, it covers only the assigned topics. The rows of a share group never expire, so a topic that it has
-// unsubscribed from would otherwise lag for ever.
+// Lags also covers the topics that are assigned to the group's members. For a share group that has an assignment, it covers only
+// the assigned topics. The rows of a share group never expire, so a topic that it has unsubscribed from would otherwise lag for ever.
 func (s *Surveyor) Lags(
 	tx *store.ReadTx, id string, g *store.Group, from store.LogKey, rows *int, nowMs int64, fn func(PartitionLag),
 ) (next *store.LogKey, err error) {

@@ -2,8 +2,8 @@ package survey
 
 import "github.com/prometheus/client_golang/prometheus"
 
-// MaxTopicSeries is the most topics that have size metrics of their own.
-const MaxTopicSeries = 1000
+// maxTopicSeries is the most topics that have size metrics of their own.
+const maxTopicSeries = 1000
 
 var (
 	topicBytes = prometheus.NewDesc("cpnode_topic_size_bytes",
@@ -16,7 +16,7 @@ var (
 
 // TopicMetrics exports the sizes of topics while exports returns true, like [Surveyor.LagMetrics].
 func (s *Surveyor) TopicMetrics(exports func() bool) prometheus.Collector {
-	return &topicCollector{s, exports, MaxTopicSeries}
+	return &topicCollector{s, exports, maxTopicSeries}
 }
 
 type topicCollector struct {

@@ -49,8 +49,8 @@ var (
 	isArchived = Problem{Kind: Unreadable, Text: "is in an archive storage class, and cannot be read", Cause: objectstore.CauseArchived}
 )
 
-// ProblemOf compares a need with the size and storage class that the store reports for the object.
-func ProblemOf(n Need, o objectstore.Object) Problem {
+// problemOf compares a need with the size and storage class that the store reports for the object.
+func problemOf(n Need, o objectstore.Object) Problem {
 	switch {
 	case !n.HasSize(o.Size):
 		return Problem{Kind: WrongSize, Text: fmt.Sprintf("has %d bytes instead of %d", o.Size, n.Size)}
@@ -76,7 +76,7 @@ func (p Place) LookUp(ctx context.Context, n Need) (Problem, error) {
 	case err != nil:
 		return Problem{}, err
 	}
-	return ProblemOf(n, o), nil
+	return problemOf(n, o), nil
 }
 
 // Check verifies the size of a downloaded object, and the checksums in the content. If another program committed the object, cpnode does
@@ -85,7 +85,7 @@ func (t Tables) Check(n Need, content []byte) Problem {
 	var err error
 	switch {
 	case !n.HasSize(int64(len(content))):
-		return ProblemOf(n, objectstore.Object{Size: int64(len(content))})
+		return problemOf(n, objectstore.Object{Size: int64(len(content))})
 	case ops.IsBrokerKey(n.Key):
 		err = checkBatches(content)
 	case strings.HasPrefix(n.Key, TablesPrefix) && t.CheckFile != nil:

@@ -125,7 +125,7 @@ func (x *examiner) examine(n Need, requests *errgroup.Group) {
 		problem := isMissing
 		o, isListed := x.listing.Find(n.Key)
 		if isListed {
-			problem = ProblemOf(n, o)
+			problem = problemOf(n, o)
 		}
 		// A problem in the listing is confirmed with a look-up, because the object may have been uploaded after the listing. A look-up is
 		// also needed if the listing cannot show the storage class. Beyond MaxLookUps, the listing's result is accepted.

@@ -259,7 +259,8 @@ func TestTransactionalCommitIsSentAtOnce(t *testing.T) {
 func TestGroupsTakeTurnsToCommit(t *testing.T) {
 	h := newCluster(t)
 	h.plane.claim(1, 7, "busy")
-	require.Equal(t, []int16{0, 0}, h.CoordinatesEach(t.Context(), []string{"g", "busy"}))
+	require.Zero(t, h.Coordinates(t.Context(), "g"))
+	require.Zero(t, h.Coordinates(t.Context(), "busy"))
 	reached, release := make(chan struct{}, 1000), make(chan struct{})
 	h.plane.fail(func(any) (error, bool) {
 		reached <- struct{}{}

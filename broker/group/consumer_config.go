@@ -67,9 +67,9 @@ func (c *ConsumerConfig) Validate() error {
 	)
 }
 
-// Timing returns the timing of a group with the given config. Values are clamped, because the config may have been set under different
+// timing returns the timing of a group with the given config. Values are clamped, because the config may have been set under different
 // bounds.
-func (c *ConsumerConfig) Timing(config map[string]string) Timing {
+func (c *ConsumerConfig) timing(config map[string]string) Timing {
 	if len(config) == 0 {
 		return c.Default
 	}

@@ -305,15 +305,6 @@ func (c *Coordinator) Coordinates(ctx context.Context, id string) int16 {
 	return callGroup(ctx, c, id, usesGroup, func(code int16) int16 { return code }, func(_ *group, reply chan int16) { reply <- 0 })
 }
 
-// CoordinatesEach is like Coordinates for several groups, which are loaded together.
-func (c *Coordinator) CoordinatesEach(ctx context.Context, ids []string) []int16 {
-	codes := make([]int16, len(ids))
-	for i, s := range c.visit(ctx, ids, func(_ *group, respond func(adminResult)) { respond(adminResult{}) }) {
-		codes[i] = s.code
-	}
-	return codes
-}
-
 // callGroup calls the callback do with a group, and waits for the single response that the callback sends, immediately or later. The intent
 // specifies whether a missing group is created. errorResponse builds the response if the group cannot be served, or if ctx ends first.
 func callGroup[R any](

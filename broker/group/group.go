@@ -135,7 +135,7 @@ func (g *group) exists() bool {
 
 // configure applies a group config, which may be nil.
 func (g *group) configure(config map[string]string) {
-	g.timing = g.term.config.Consumer.Timing(config)
+	g.timing = g.term.config.Consumer.timing(config)
 	g.config = config
 	if g.isShare() {
 		g.timing = g.term.config.Share.limits(config).Timing

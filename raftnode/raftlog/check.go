@@ -21,7 +21,7 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// Report is the result of Check.
+// Report is the result of check.
 type Report struct {
 	FirstIndex  uint64 `json:"first_index"` // 0 when it is empty
 	LastIndex   uint64 `json:"last_index"`
@@ -40,10 +40,10 @@ func (r *Report) Err() error {
 	return fmt.Errorf("%w: %s", ErrDamaged, r.Problem)
 }
 
-// Check verifies every page, entry and stable store value of a raft log that no process has open for writing. It changes
+// check verifies every page, entry and stable store value of a raft log that no process has open for writing. It changes
 // nothing. Damage is described in the report; an error means that the file could not be read at all. Damage that the
 // page check misses can still make bbolt panic, so prefer CheckInChild.
-func Check(path string) (Report, error) {
+func check(path string) (Report, error) {
 	var r Report
 	problem, err := store.CheckPages(path)
 	if problem != "" || err != nil {
@@ -93,7 +93,7 @@ func (c *logChecker) checkSegments() (err error) {
 	return log.Check()
 }
 
-// logChecker holds the state of one Check.
+// logChecker holds the state of one check.
 type logChecker struct {
 	report *Report
 	hash   *xxh3.Hasher
@@ -219,17 +219,17 @@ const (
 	checkBytesPerSecond = 2 << 20
 )
 
-// init registers Check as the task that CheckInChild runs in the child process.
+// init registers check as the task that CheckInChild runs in the child process.
 func init() {
 	store.RegisterChildTask(checkLogTask, func(args []string) (any, error) {
 		if len(args) != 1 {
 			return nil, errors.New("the check of a raft log takes one path")
 		}
-		return Check(args[0])
+		return check(args[0])
 	})
 }
 
-// CheckInChild runs Check in a child process, so that a panic in bbolt cannot take down the caller. If the child dies,
+// CheckInChild runs check in a child process, so that a panic in bbolt cannot take down the caller. If the child dies,
 // the log is reported as damaged.
 func CheckInChild(ctx context.Context, child store.Child, path string) (Report, error) {
 	var r Report

@@ -50,7 +50,7 @@ func TestCheckLog(t *testing.T) { eachLogStore(t, testCheckLog) }
 func testCheckLog(t *testing.T, kind string) {
 	path := variedLog(t, kind)
 	for _, check := range []func() (Report, error){
-		func() (Report, error) { return Check(path) },
+		func() (Report, error) { return check(path) },
 		func() (Report, error) { return CheckInChild(t.Context(), store.Child{}, path) },
 	} {
 		r, err := check()
@@ -60,12 +60,12 @@ func testCheckLog(t *testing.T, kind string) {
 		r.Digest = ""
 		require.Equal(t, Report{FirstIndex: 81, LastIndex: 210, CurrentTerm: 5}, r)
 	}
-	_, err := Check(path + "x")
+	_, err := check(path + "x")
 	require.ErrorIs(t, err, os.ErrNotExist)
 	_, err = CheckInChild(t.Context(), store.Child{}, path+"x")
 	require.ErrorIs(t, err, os.ErrNotExist)
 	openTestLog(t, path, kind)
-	_, err = Check(path)
+	_, err = check(path)
 	require.ErrorIs(t, err, ErrLocked)
 }
 
@@ -114,7 +114,7 @@ func TestCheckLogNamesTheDamage(t *testing.T) {
 			path := filepath.Join(t.TempDir(), "raft.db")
 			require.NoError(t, os.WriteFile(path, base, 0o600))
 			damage(t, path)
-			r, err := Check(path)
+			r, err := check(path)
 			require.NoError(t, err)
 			require.ErrorIs(t, r.Err(), ErrDamaged)
 			require.Contains(t, r.Problem, want)
@@ -135,7 +135,7 @@ func TestFlippedBytesInTheLog(t *testing.T) {
 	const seed = 3
 	t.Logf("seed %d", seed)
 	base := variedLog(t, BoltDB)
-	want, err := Check(base)
+	want, err := check(base)
 	require.NoError(t, err)
 	image, err := os.ReadFile(base)
 	require.NoError(t, err)
@@ -193,7 +193,7 @@ func TestFlippedBytesInSegments(t *testing.T) {
 	}
 	t.Parallel()
 	path := variedLog(t, WAL)
-	want, err := Check(path)
+	want, err := check(path)
 	require.NoError(t, err)
 	require.NoError(t, want.Err())
 	segments, err := filepath.Glob(filepath.Join(walDir(path), "*"))

@@ -17,7 +17,7 @@ import (
 const compactTxBytes = 1 << 20
 
 // Compact rewrites the bbolt file at path without its free pages, and returns its size before and after. The copy
-// replaces the original only after it is synced and has passed Check with an identical report, so a crash leaves the
+// replaces the original only after it is synced and has passed check with an identical report, so a crash leaves the
 // file either unchanged or compacted. A corrupt log is rejected with ErrDamaged.
 func Compact(ctx context.Context, child store.Child, path string) (before, after int64, err error) {
 	info, err := os.Stat(path)

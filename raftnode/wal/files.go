@@ -51,7 +51,7 @@ func (v files) Create(dir, name string, size uint64) (types.WritableFile, error)
 	if err != nil {
 		return nil, err
 	}
-	if err := errors.Join(allocate(f, int64(size)), f.Sync(), SyncDir(dir)); err != nil {
+	if err := errors.Join(allocate(f, int64(size)), f.Sync(), syncDir(dir)); err != nil {
 		return nil, errors.Join(err, f.Close(), os.Remove(path))
 	}
 	*v.opened = &file{File: f}
@@ -120,5 +120,5 @@ func erase(path string, at int64) error {
 	return errors.Join(err, f.Sync(), f.Close())
 }
 
-// SyncDir makes durable which files a directory has, and their names.
-func SyncDir(dir string) error { return durable.Sync(durable.Machine, dir) }
+// syncDir makes durable which files a directory has, and their names.
+func syncDir(dir string) error { return durable.Sync(durable.Machine, dir) }

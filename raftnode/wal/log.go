@@ -36,8 +36,8 @@ type Options struct {
 const (
 	firstSegmentBytes   = 1 << 20
 	defaultSegmentBytes = 16 << 20
-	// MaxEntryBytes bounds data and extensions of one entry.
-	MaxEntryBytes = raftwal.MaxEntrySize - entryHead
+	// maxEntryBytes bounds data and extensions of one entry.
+	maxEntryBytes = raftwal.MaxEntrySize - entryHead
 )
 
 // Log is the entries of a raft log, without gaps. Reads and one append may run at

@@ -48,8 +48,8 @@ type encoder struct{ kept []byte }
 func (e *encoder) encode(entries []*raft.Log) ([]types.LogEntry, error) {
 	first, total := entries[0].Index, 0
 	for i, entry := range entries {
-		if n := encodedSize(entry); n > MaxEntryBytes+entryHead {
-			return nil, fmt.Errorf("raft log: entry %d has %d bytes, more than %d", entry.Index, n, MaxEntryBytes)
+		if n := encodedSize(entry); n > maxEntryBytes+entryHead {
+			return nil, fmt.Errorf("raft log: entry %d has %d bytes, more than %d", entry.Index, n, maxEntryBytes)
 		}
 		if entry.Index != first+uint64(i) {
 			return nil, fmt.Errorf("raft log: entry %d follows entry %d", entry.Index, first+uint64(i)-1)

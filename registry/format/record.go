@@ -8,14 +8,9 @@ import (
 	"github.com/cpnode/cpnode/registry/format/internal/limit"
 )
 
-// The limits of one record, beside MaxNesting. They bound the memory and the time of Decode and Encode, whatever counts
-// and lengths the record declares.
-const (
-	// MaxRecordBytes is its size, both encoded and as JSON.
-	MaxRecordBytes = limit.RecordBytes
-	// MaxRecordValues is the number of its fields and items at all levels.
-	MaxRecordValues = limit.Values
-)
+// MaxRecordBytes limits the size of one record, both encoded and as JSON. With MaxNesting and a limit on the number of fields and
+// items, it bounds the memory and the time of Decode and Encode, whatever counts and lengths the record declares.
+const MaxRecordBytes = limit.RecordBytes
 
 // Decode returns a record as JSON on one line. message is the position of a Protobuf message in the schema, and in the
 // messages around it; other formats ignore it. A record of JSON Schema is not validated.

@@ -136,7 +136,7 @@ func unfit(k Key, value string) string {
 	case k.Name == "node.id" && strings.HasPrefix(value, "-"):
 		return "cpnode does not generate node ids"
 	case k.field(new(Default())).Set(value) != nil:
-		return fmt.Sprintf("%s must be %s", k.Name, cmp.Or(k.Allowed(), "a "+k.Type()))
+		return fmt.Sprintf("%s must be %s", k.Name, cmp.Or(k.allowed(), "a "+k.Type()))
 	}
 	return ""
 }

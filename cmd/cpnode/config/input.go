@@ -28,7 +28,7 @@ func (l *Loaded) setFromFile(k Key, text, origin string) error {
 func (l *Loaded) setFromEnv(k Key, raw string) error {
 	text, doubt := textfile.Value(raw), ""
 	switch {
-	case k.Allowed() == pathAllowed && textfile.Path(raw) != text:
+	case k.allowed() == pathAllowed && textfile.Path(raw) != text:
 		text, doubt = raw, fmt.Sprintf("%q exists and is used untrimmed; rename it to %q", raw, text)
 	case strings.ContainsAny(text, "\r\n"):
 		doubt = fmt.Sprintf("%q has more than one line; save the .env file with LF line endings", text)

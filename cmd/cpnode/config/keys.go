@@ -37,8 +37,8 @@ func (k Key) Value(c *Config) string { return k.field(c).String() }
 // Type is one word: int, bytes, ms, bool, word, string, address or list.
 func (k Key) Type() string { return k.field(new(Config)).Type() }
 
-// Allowed is the range of values, empty for any.
-func (k Key) Allowed() string { return k.field(new(Config)).allowed }
+// allowed is the range of values, empty for any.
+func (k Key) allowed() string { return k.field(new(Config)).allowed }
 
 // Bounds of times and sizes that several keys share.
 const (

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// pathAllowed is the Allowed of every key that names a file or directory.
+// pathAllowed is the allowed of every key that names a file or directory.
 const pathAllowed = "path"
 
 // path is the name of a file or directory.
@@ -36,7 +36,7 @@ const configDir = "${config.dir}"
 // besideFile resolves configDir in the value that file has for k.
 func besideFile(k Key, text, file string) (string, error) {
 	rest, relative := strings.CutPrefix(text, configDir)
-	if !relative || k.Allowed() != pathAllowed || rest != "" && !os.IsPathSeparator(rest[0]) {
+	if !relative || k.allowed() != pathAllowed || rest != "" && !os.IsPathSeparator(rest[0]) {
 		return text, nil
 	}
 	return filepath.Abs(filepath.Join(filepath.Dir(file), rest))

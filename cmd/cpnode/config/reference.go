@@ -13,7 +13,7 @@ func Reference() string {
 	table := func(title string, keys []Key) {
 		fmt.Fprintf(&b, "\n## %s\n\n| key | type | default | allowed | meaning |\n| --- | --- | --- | --- | --- |\n", title)
 		for _, k := range keys {
-			fmt.Fprintf(&b, "| `%s` | %s | %s | %s | %s |\n", k.Name, k.Type(), code(k.Value(&defaults)), k.Allowed(), k.Meaning)
+			fmt.Fprintf(&b, "| `%s` | %s | %s | %s | %s |\n", k.Name, k.Type(), code(k.Value(&defaults)), k.allowed(), k.Meaning)
 		}
 	}
 	b.WriteString(referenceHead)

@@ -38,8 +38,8 @@ type TableFinding struct {
 // Complete reports whether the metadata of all tables was found.
 func (t *Tables) Complete() bool { return t.Problem == "" && len(t.Findings) == 0 }
 
-// HasDamage reports whether a file is known to be lost or damaged.
-func (t *Tables) HasDamage() bool {
+// hasDamage reports whether a file is known to be lost or damaged.
+func (t *Tables) hasDamage() bool {
 	return slices.ContainsFunc(t.Findings, func(f TableFinding) bool { return f.Damaged })
 }
 

@@ -39,12 +39,7 @@ const verifyAttempts = 3
 // Verify replays an archive in a temporary directory, checks the state, and looks up its objects. An object that a
 // running owner has rightly deleted meanwhile is no finding. The program must call store.ChildMain.
 func Verify(ctx context.Context, from archive.Source) (Verification, error) {
-	return VerifyWithTables(ctx, from, TableStores{Objects: from.Objects})
-}
-
-// VerifyWithTables is Verify for a cluster whose tables may lie in a store of their own.
-func VerifyWithTables(ctx context.Context, from archive.Source, stores TableStores) (Verification, error) {
-	return VerifyData(ctx, from, stores, Reading{})
+	return VerifyData(ctx, from, TableStores{Objects: from.Objects}, Reading{})
 }
 
 // Reading says which objects and files of tables a verification reads, and compares with their checksums.
@@ -55,11 +50,11 @@ type Reading struct {
 	Progress func(examined int64)
 }
 
-// VerifyData is VerifyWithTables that also reads.
+// VerifyData is Verify for a cluster whose tables may be in a store of their own, and can also read the objects.
 func VerifyData(ctx context.Context, from archive.Source, stores TableStores, reading Reading) (Verification, error) {
 	for range verifyAttempts {
 		v, err := verifyOnce(ctx, from, stores, reading)
-		hasDamage := v.Damaged > 0 || v.Tables.HasDamage()
+		hasDamage := v.Damaged > 0 || v.Tables.hasDamage()
 		if err != nil || !hasDamage || v.State.Err() != nil {
 			return v, err
 		}

@@ -77,7 +77,7 @@ func testReleasedData(t *testing.T, file string) {
 	for i, c := range want.Commands {
 		out := runOnReleasedData(t, dir, c.Line)
 		if i > 0 && strings.HasPrefix(want.Commands[i-1].Line, "restore ") && strings.HasSuffix(c.Line, " --state") {
-			expectRaisedLevel(c.Output[0].(map[string]any))
+			c.Output = withRaisedLevel(c.Output)
 		}
 		if c.Output != nil {
 			requireAsReleased(t, "cpnode "+c.Line+": output", c.Output, jsonValues(t, out))
@@ -106,12 +106,16 @@ func testReleasedData(t *testing.T, file string) {
 	})
 }
 
-// expectRaisedLevel adjusts the header that release 0.1.0 dumped after a restore. A restore now raises the feature level, and gives
-// each partition a leader epoch that depends on the time, so the digest differs. Every stored row and field is still compared, and
-// so is the digest of the backup.
-func expectRaisedLevel(header map[string]any) {
+// withRaisedLevel adjusts the state that release 0.1.0 dumped after a restore. A restore now raises the feature level, adds two
+// rows, and gives each partition a leader epoch that depends on the time, so the digest differs. Every stored row and field is
+// still compared, and so is the digest of the backup.
+func withRaisedLevel(dump []any) []any {
+	header := dump[0].(map[string]any)
 	header["feature_level"] = ops.PreviousFeatureLevel
 	delete(header, "digest")
+	return append(dump,
+		map[string]any{"bucket": "access", "value": map[string]any{"on": false, "users": 0, "acls": 0}},
+		map[string]any{"bucket": "lineage", "value": map[string]any{"archive": "restored"}})
 }
 
 // copyBucket lets each node find the bucket as the release left it. Release 0.1.0 stored no objects.

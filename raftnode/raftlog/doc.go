@@ -5,5 +5,5 @@
 // either there too or in segment files (package wal), depending on how the log was created. raft panics if it cannot
 // read its log, so the store stops the node first: see [Store.HaltWith].
 //
-// [check], [Read] and [Compact] work on the log of a stopped node.
+// [CheckInChild], [Read] and [Compact] work on the log of a stopped node.
 package raftlog

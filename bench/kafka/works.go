@@ -28,6 +28,7 @@ type Works struct{ list []work }
 // CheckoutWorks belong to `go run ./bench` alone, and new works go here. cpnode does not call this, so they are not linked into it.
 func CheckoutWorks() *Works {
 	return &Works{append([]work{
+		{name: "java", measure: javaProducer, limit: 8 * time.Minute},
 		{name: "tail-fast", measure: tailFast, limit: 2 * time.Minute},
 		{name: "scale-reads", measure: scaleReads, limit: 4 * time.Minute},
 		{name: "scale-out", measure: scaleOut, limit: 3 * time.Minute},
@@ -108,7 +109,6 @@ var releasedWorks = []work{
 	{name: "wide-consumer", measure: wideConsumer, limit: 2 * time.Minute},
 	{name: "time-lookup", measure: timeLookup, limit: 2 * time.Minute},
 	{name: "merging", measure: merging, limit: 5 * time.Minute},
-	{name: "java", measure: javaProducer, limit: 8 * time.Minute},
 	{name: "untuned", measure: untuned, limit: 10 * time.Minute},
 	{name: "low-latency", measure: lowLatency, limit: 6 * time.Minute, follows: "untuned"},
 	{name: "small-beside-bulk", measure: smallBesideBulk, limit: 3 * time.Minute},

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"fmt"
 	"context"
 	"net/http"
 	"regexp"
@@ -144,7 +145,7 @@ func TestCallsOfBrokersAreAuditedAsRelayed(t *testing.T) {
 	simtime.Run(t, func(t *testing.T) {
 		nodes := threeAtNewestLevel(t)
 		for _, s := range nodes[:2] {
-			s.send(t, http.MethodPost, protocol.OperationPath+"delete-user", []byte(`{"name":"nobody"}`), protocol.HeaderBroker, "1")
+			s.send(t, http.MethodPost, protocol.OperationPath+"delete-user", []byte(`{"name":"nobody"}`), protocol.HeaderBroker, fmt.Sprint(ops.FeatureLevel))
 			events := takeEvents(nodes...)
 			require.Len(t, events, 1)
 			require.Equal(t, access.AuditRelay, events[0].Kind)

@@ -131,10 +131,6 @@ type Embedded struct {
 	inline     inlineTraffic
 }
 
-// Moved returns a channel that is closed once stale reads of this node may see something new. To wait for a record, call Moved before
-// the read, so that no change is missed in between. If the record is not there, wait for the channel and repeat.
-func (e *Embedded) Moved() <-chan struct{} { return e.node.Moved() }
-
 // clusterID returns "" until the node is part of a cluster.
 func (e *Embedded) clusterID() string {
 	if id := e.cluster.Load(); id != nil {

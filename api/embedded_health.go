@@ -194,7 +194,7 @@ func reportHealth(ctx context.Context, e *Embedded, r *ReportHealthRequest) (*Re
 		response.HasSuccessor = false
 	}
 	response.Dial, response.Missed = e.health.addresses.add(r)
-	response.NonConverters = append(e.health.nonConverters.add(r), e.olderNonConverters()...)
+	response.NonConverters = e.health.nonConverters.add(r)
 	return response, nil
 }
 

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -15,8 +16,19 @@ import (
 	"github.com/cpnode/cpnode/raftnode"
 )
 
-// A broker without disks is no member of Raft, so nothing stops one of an older release from serving a newer cluster. It applies only
-// the rules that it knows. That is harmless for records and groups, but a table that it writes by older rules stays wrong for good.
+// A stateless broker is no member of Raft, and applies only the rules that its release knows. The feature level is therefore not raised
+// while an older broker is in service, and afterwards the nodes reject such a broker.
+
+// checkBrokerLevel rejects a stateless broker that supports less than the cluster's feature level. header has the highest level that
+// the broker supports. Early releases send no level.
+func (e *Embedded) checkBrokerLevel(header string) *ops.Error {
+	supported, _ := strconv.ParseUint(header, 10, 64)
+	if level := e.node.FeatureLevel(); supported < level {
+		return ops.Errorf(ops.UnsupportedFeatureLevel,
+			"the cluster is at feature level %d, which this broker's release does not support; upgrade the broker", level)
+	}
+	return nil
+}
 
 // OlderBroker is a broker without disks that does not support the newest feature level of the nodes.
 type OlderBroker struct {
@@ -31,7 +43,7 @@ func describeOlderBrokers(brokers []OlderBroker) string {
 	const shown = 10
 	var names []string
 	for _, b := range brokers[:min(len(brokers), shown)] {
-		names = append(names, fmt.Sprintf("%s (%s)", b.Name, cmp.Or(b.Release, "0.6.0 or older")))
+		names = append(names, fmt.Sprintf("%s (%s)", b.Name, cmp.Or(b.Release, "unknown release")))
 	}
 	if len(brokers) > shown {
 		names = append(names, fmt.Sprintf("and %d more", len(brokers)-shown))
@@ -52,7 +64,7 @@ func (s *ClusterStatusResponse) olderBrokersFinding() Finding {
 func (e *Embedded) brokersBelow(level uint64) (older []OlderBroker, isComplete bool) {
 	releases, isComplete := e.sessions.Releases()
 	for _, r := range releases {
-		if r.FeatureLevel < level && level >= ops.BrokerReleasesLevel {
+		if r.FeatureLevel < level {
 			older = append(older, OlderBroker{r.BrokerID, r.Name, r.Release, cmp.Or(int64(r.FeatureLevel), -1)})
 		}
 	}
@@ -80,8 +92,7 @@ func compareBrokerID(r sessions.BrokerRelease, id int32) int { return cmp.Compar
 
 func clusterUpgrade(ctx context.Context, e *Embedded, r *ClusterUpgradeRequest) (*ClusterUpgradeResponse, error) {
 	level := cmp.Or(uint64(r.Level), ops.FeatureLevel)
-	raisesLevel := level > e.node.FeatureLevel() && level <= ops.FeatureLevel
-	if raisesLevel && level >= ops.BrokerReleasesLevel && !r.AllowOlderBrokers {
+	if level > e.node.FeatureLevel() && level <= ops.FeatureLevel {
 		if err := e.checkBrokersSupport(ctx, level); err != nil {
 			return nil, err
 		}
@@ -99,8 +110,8 @@ func (e *Embedded) checkBrokersSupport(ctx context.Context, level uint64) error 
 		}
 		older, isComplete := e.brokersBelow(level)
 		if isComplete && len(older) > 0 {
-			return ops.Errorf(ops.UnsupportedFeatureLevel, "level %d: these brokers run an older release: %s; upgrade or stop them "+
-				"first, or let them continue without the new rules with --allow-older-brokers", level, describeOlderBrokers(older))
+			return ops.Errorf(ops.UnsupportedFeatureLevel, "level %d: these brokers run an older release: %s; upgrade or stop them first",
+				level, describeOlderBrokers(older))
 		}
 		if isComplete {
 			return nil
@@ -108,26 +119,5 @@ func (e *Embedded) checkBrokersSupport(ctx context.Context, level uint64) error 
 		if sleep.For(ctx, poll) != nil {
 			return ops.Errorf(ops.NoLeader, "the leader has not heard from all brokers yet")
 		}
-	}
-}
-
-// olderNonConverters returns the names under which only older brokers are in service. The others take their share of the tables.
-func (e *Embedded) olderNonConverters() []string {
-	level := e.node.FeatureLevel()
-	if level < ops.BrokerReleasesLevel {
-		return nil
-	}
-	return e.sessions.NamesBelow(level)
-}
-
-// hideTablesFromOlderBroker tells such a broker that none shares the conversion, so it finds no table that is its own. Release 0.5.0 knows
-// no other way to be told.
-func (e *Embedded) hideTablesFromOlderBroker(c *wireCall, response any) {
-	listed, isList := response.(*ops.ListTablesResponse)
-	if !isList || c.brokerLevel == 0 {
-		return
-	}
-	if level := e.node.FeatureLevel(); level >= ops.BrokerReleasesLevel && c.brokerLevel < level {
-		listed.Brokers = []string{}
 	}
 }

@@ -1,10 +1,13 @@
 package api
 
 import (
+	"net/http"
+	"strconv"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/cpnode/cpnode/api/internal/protocol"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode"
 	"github.com/cpnode/cpnode/test/framework/simtime"
@@ -17,7 +20,7 @@ func TestAnUpgradeIsRefusedBesideAnOlderBroker(t *testing.T) {
 		require.NoError(t, err)
 		defer n.Close()
 		node := &atLevel{Node: n}
-		node.level.Store(ops.BrokerReleasesLevel - 1)
+		node.level.Store(ops.PreviousFeatureLevel)
 		e := NewEmbedded(node, EmbeddedConfig{})
 		eventually(t, "the node is ready", func() bool { return n.Ready() == nil })
 		join := func(name, usage string) int32 {
@@ -36,15 +39,40 @@ func TestAnUpgradeIsRefusedBesideAnOlderBroker(t *testing.T) {
 		join("current", new(Remote).usageText())
 		require.NoError(t, upgrade(ClusterUpgradeRequest{}))
 
-		forgotten := join("forgotten", "")
+		forgotten := join("forgotten", `{"release":"0.8.0","feature_level":12}`)
 		err = upgrade(ClusterUpgradeRequest{})
 		requireCode(t, err, ops.UnsupportedFeatureLevel)
-		require.ErrorContains(t, err, "older release: forgotten (0.6.0 or older);")
-		require.Empty(t, e.olderNonConverters(), "it converts until the level is raised")
-		require.NoError(t, upgrade(ClusterUpgradeRequest{AllowOlderBrokers: true}))
+		require.ErrorContains(t, err, "older release: forgotten (0.8.0);")
 
 		_, err = e.FenceBroker(t.Context(), &ops.FenceBrokerRequest{BrokerID: forgotten})
 		require.NoError(t, err)
 		eventually(t, "a broker that has stopped is no obstacle", func() bool { return upgrade(ClusterUpgradeRequest{}) == nil })
+	})
+}
+
+func TestBrokerBelowTheClusterLevelIsRejected(t *testing.T) {
+	simtime.Run(t, func(t *testing.T) {
+		s := single(t, nil)
+		for supported, want := range map[int]int{ops.FeatureLevel: http.StatusOK, ops.PreviousFeatureLevel: http.StatusNotImplemented} {
+			level := strconv.Itoa(supported)
+			call := s.send(t, http.MethodPost, protocol.OperationPath+"list-topics", []byte("{}"), protocol.HeaderBroker, level)
+			require.Equal(t, want, call.status, "a call at level %s", level)
+			offer := s.send(t, http.MethodGet, protocol.FeedPath, nil, protocol.HeaderFeatureLevel, level)
+			require.Equal(t, want, offer.status, "the feed at level %s", level)
+		}
+		withoutLevel := s.send(t, http.MethodGet, protocol.FeedPath, nil)
+		require.Contains(t, string(withoutLevel.body), "upgrade the broker")
+	})
+}
+
+func TestBrokerRefusesAClusterBelowTheServedLevel(t *testing.T) {
+	simtime.Run(t, func(t *testing.T) {
+		previousRelease := simtime.HTTPServer(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			w.Header().Set(protocol.HeaderNode, "n1")
+			w.Header().Set(protocol.HeaderCluster, "cluster")
+			sendJSON(w, http.StatusOK, feedOffer{ClusterID: "cluster", FeatureLevel: ops.PreviousFeatureLevel - 1})
+		}))
+		t.Cleanup(previousRelease.Close)
+		requireProblem(t, remoteAt(t, "", previousRelease.URL), "run cpnode cluster upgrade")
 	})
 }

@@ -25,8 +25,6 @@ type wireCall struct {
 	acceptsCompressed bool
 	// fromBroker is set if the caller says that it is a broker without disks.
 	fromBroker bool
-	// brokerLevel is the highest feature level of such a broker, or 1 before release 0.7.0. It is 0 in a forwarded call.
-	brokerLevel uint64
 }
 
 // wireResponse is an encoded response or error object.
@@ -53,7 +51,6 @@ func (e *Embedded) executeCall(ctx context.Context, c *wireCall, dst []byte) (a 
 	}
 	response, info, err := e.run(ctx, c.identity, c.op, req, c.read)
 	if err == nil {
-		e.hideTablesFromOlderBroker(c, response)
 		a.info = info
 		a.body, err = wire.Append(c.out, dst, response)
 	}

@@ -17,8 +17,6 @@ import (
 
 const (
 	feedMediaType = "application/vnd.cpnode.feed"
-	// feedLevel is the feature level from which on every node serves the feed, reads wire.MsgpackRaw, and knows transient brokers.
-	feedLevel = ops.TransientLevel
 	// feedHeartbeat is the longest time for which a node sends no frame.
 	feedHeartbeat = time.Second
 	// maxBrokerFrameBytes bounds a broker's frame, and logsPerBrokerFrame keeps it below that.

@@ -116,11 +116,9 @@ type ClusterTransferResponse struct {
 
 // ClusterUpgradeRequest raises the feature level if every member responds and supports it.
 //
-// From level 11, every stateless broker that is in service must support the level too, unless `allow_older_brokers` is set.
+// Every stateless broker that is in service must support the level too.
 type ClusterUpgradeRequest struct {
 	Level int64 `json:"level" min:"0" default:"0" doc:"0 = the level that the leader's version supports."`
-
-	AllowOlderBrokers bool `json:"allow_older_brokers,omitzero" default:"false" doc:"Upgrade even if stateless brokers do not support the level. They keep serving, without the new rules."`
 }
 
 // ClusterUpgradeResponse is the level before and after.

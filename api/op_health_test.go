@@ -98,7 +98,7 @@ func problemCases() map[problem.Code]problemCase {
 	add("retention_paused", status{DeletionWaitsFor: "a clock", DeletionWaitsMs: 5000}, "starts in 5s", "clocks")
 	add("broker_timed_out", status{TimedOutBrokers: []TimedOutBroker{{Name: "x"}}}, "broker x has timed out", "/readyz")
 	add("older_brokers", status{OlderBrokers: older}, "older release", "cluster upgrade")
-	add("brokers_below_level", status{OlderBrokers: older, FeatureLevel: ops.FeatureLevel}, "older release", "convert no tables")
+	add("brokers_below_level", status{OlderBrokers: older, FeatureLevel: ops.FeatureLevel}, "older release", "reject them")
 	add("objects_lost", status{Objects: ObjectsStatus{Lost: []Damage{{}}}}, "1 object cannot be read", "files give-up")
 	add("objects_repaired", status{Objects: ObjectsStatus{Repairs: []ObjectRepair{{}}}}, "were repaired", "lifecycle rules")
 	add("repair_copy_unusable", status{Objects: ObjectsStatus{CopyProblem: "denied"}}, "cannot be used", "repair.copy.url")

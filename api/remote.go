@@ -60,7 +60,6 @@ type Remote struct {
 	readIndex    readIndexBatcher
 	watchers     remoteWatchers
 	logs         remoteLogs
-	moved        wake.All
 	// clusterReplaced is whether all endpoints have last responded as nodes of another cluster.
 	clusterReplaced atomic.Bool
 
@@ -150,9 +149,6 @@ func (r *Remote) Settings() ops.Settings { return r.facts.Load().Settings }
 // Guard authenticates and authorizes clients by the cluster's users and ACLs, and by the super users of the node that feeds the Remote.
 // It admits nobody while it does not know those: see [access.Mirror].
 func (r *Remote) Guard() *access.Guard { return r.mirror.Guard() }
-
-// Moved returns a channel that is closed when the feed next reports a change. [Remote.LogSource] tells which logs have changed.
-func (r *Remote) Moved() <-chan struct{} { return r.moved.Next() }
 
 // Stateless reports that this control plane has no local state, so that Watch does not begin with the topics.
 func (*Remote) Stateless() bool { return true }

@@ -164,9 +164,6 @@ func (r *Remote) readAndApplyFrame(in io.Reader) error {
 		r.raiseMinReadIndex(uint64(frame.LogsIndex))
 		r.logs.notify(LogChanges{Index: uint64(frame.LogsIndex), Logs: frame.Logs, Reset: frame.AllLogs})
 	}
-	if !frame.empty() {
-		r.moved.Wake()
-	}
 	return nil
 }
 

@@ -99,7 +99,7 @@ func (r *Remote) collectOffers(ctx context.Context) (offers []offer) {
 }
 
 // requestOffer returns an endpoint's description of itself, by which a broker chooses the node that feeds it. It returns an error if
-// the cluster's feature level is too low for brokers without disks.
+// the cluster's feature level is too low for this release.
 func (r *Remote) requestOffer(ctx context.Context, endpoint int) (o feedOffer, err error) {
 	resp, err := r.requestFeed(ctx, endpoint, http.MethodGet, "", nil)
 	if err != nil {
@@ -109,9 +109,9 @@ func (r *Remote) requestOffer(ctx context.Context, endpoint int) (o feedOffer, e
 	if err := json.NewDecoder(io.LimitReader(resp.Body, maxErrorBodyBytes)).Decode(&o); err != nil || o.ClusterID == "" {
 		return o, fmt.Errorf("%w: the response of %s cannot be read", errUnreachable, resp.Request.URL.Host)
 	}
-	if o.FeatureLevel < feedLevel {
-		return o, fmt.Errorf("%w: the cluster is at feature level %d, and stateless brokers require %d; run cpnode cluster upgrade",
-			errTooOld, o.FeatureLevel, feedLevel)
+	if o.FeatureLevel < ops.PreviousFeatureLevel {
+		return o, fmt.Errorf("%w: the cluster is at feature level %d, and this release requires level %d; run cpnode cluster upgrade",
+			errTooOld, o.FeatureLevel, ops.PreviousFeatureLevel)
 	}
 	return o, nil
 }
@@ -145,7 +145,6 @@ func (r *Remote) requestFeed(ctx context.Context, endpoint int, method, query st
 	// If the connection were to be reused, the server would wait for the end of the endless body before it sent a rejection.
 	req.Close = body != nil
 	c.addCredentials(req)
-	// Without this header, a node of release 0.8.0 omits the ACLs of Group: principals from the feed.
 	req.Header.Set(protocol.HeaderFeatureLevel, strconv.Itoa(ops.FeatureLevel))
 	c.pin.addClusterID(req)
 	resp, err := c.roundTrip(req)

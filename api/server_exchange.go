@@ -90,7 +90,9 @@ func (s *Server) parse(w http.ResponseWriter, r *http.Request, c *wireCall, b *b
 	}
 	if level := r.Header.Get(protocol.HeaderBroker); level != "" {
 		c.fromBroker = true
-		c.brokerLevel, _ = strconv.ParseUint(level, 10, 64) // other text is no level
+		if rejection := s.embedded.checkBrokerLevel(level); rejection != nil {
+			return rejection
+		}
 	}
 	var err error
 	// The login comes before the body is read, so that an unauthenticated client cannot use up the budget for requests.

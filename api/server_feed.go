@@ -34,7 +34,7 @@ func (s *Server) brokerFeed(w http.ResponseWriter, r *http.Request) {
 	}
 	err := s.embedded.requireClusterPermission(identity, forAdministrators, r.URL.Path)
 	if err == nil {
-		err = s.checkCanFeed()
+		err = s.checkCanFeed(r.Header.Get(protocol.HeaderFeatureLevel))
 	}
 	switch {
 	case err != nil:
@@ -48,8 +48,12 @@ func (s *Server) brokerFeed(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// checkCanFeed returns an error if this node's state is too old to feed a broker.
-func (s *Server) checkCanFeed() error {
+// checkCanFeed returns an error if this node's state is too old to feed a broker, or if the broker supports less than the cluster's
+// feature level.
+func (s *Server) checkCanFeed(brokerLevel string) error {
+	if rejection := s.embedded.checkBrokerLevel(brokerLevel); rejection != nil {
+		return rejection
+	}
 	if s.embedded.node.Staleness() > maxFeedStaleness && s.embedded.node.Ready() == nil {
 		return ops.Errorf(ops.NoLeader, "this node's state is more than %s old", maxFeedStaleness)
 	}
@@ -77,7 +81,7 @@ func (s *Server) serveFeed(w http.ResponseWriter, r *http.Request, identity *acc
 	e := s.embedded
 	control := http.NewResponseController(w)
 	stream := feedStream{server: s, feed: e.newFeed(), requests: make(chan *brokerFrame),
-		out: deadlineWriter{w, control, protocol.WatchStall},
+		out: deadlineWriter{w, control, protocol.WatchStall}, brokerLevel: r.Header.Get(protocol.HeaderFeatureLevel),
 		allowed: func() bool {
 			return e.hasClusterPermission(identity, forBrokers) && e.hasClusterPermission(identity, forAdministrators)
 		}}
@@ -116,6 +120,8 @@ type feedStream struct {
 	requests chan *brokerFrame
 	out      deadlineWriter
 	buf      []byte
+	// brokerLevel is the header with the highest feature level that the broker supports.
+	brokerLevel string
 	// unfit counts the consecutive heartbeats at which the node was not ready.
 	unfit int
 }
@@ -187,7 +193,7 @@ func (s *feedStream) wait(ctx context.Context, moved <-chan struct{}, beats <-ch
 	case <-ctx.Done():
 		return false, ctx.Err()
 	case <-beats:
-		err := s.server.checkCanFeed()
+		err := s.server.checkCanFeed(s.brokerLevel)
 		if err == nil {
 			s.unfit = 0
 			return true, nil

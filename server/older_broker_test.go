@@ -1,8 +1,6 @@
 package server_test
 
 import (
-	"fmt"
-	"net/http"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -12,11 +10,10 @@ import (
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/server"
-	"github.com/cpnode/cpnode/store"
 	"github.com/cpnode/cpnode/test/framework/testbed"
 )
 
-// joinOlderBroker does what a broker before release 0.7.0 does at its start.
+// joinOlderBroker registers a broker that reports no release.
 func joinOlderBroker(t *testbed.Bed, s *server.Server, name string) {
 	registered, err := s.Plane().RegisterNodeBroker(t.Context(),
 		&ops.RegisterNodeBrokerRequest{NodeID: name, IncarnationID: name, Endpoints: []string{"old:9092"}, Transient: true})
@@ -26,7 +23,7 @@ func joinOlderBroker(t *testbed.Bed, s *server.Server, name string) {
 	require.NoError(t, err)
 }
 
-func TestAnOlderBrokerIsNamedAndConvertsNoTables(t *testing.T) {
+func TestStatusNamesAnOlderBroker(t *testing.T) {
 	testbed.Run(t, func(t *testbed.Bed) {
 		c := t.NodeConfig()
 		c.Objects = nil
@@ -46,21 +43,5 @@ func TestAnOlderBrokerIsNamedAndConvertsNoTables(t *testing.T) {
 			require.Equal(t, release.Version(), b.Release)
 			require.EqualValues(t, ops.FeatureLevel, b.FeatureLevel)
 		}
-
-		verdict, err := s.Plane().ReportHealth(t.Context(), &api.ReportHealthRequest{Name: "any"})
-		require.NoError(t, err)
-		require.Equal(t, []string{"forgotten"}, verdict.NonConverters)
-		topic := ops.CreateTopic{TopicID: store.TopicID{1}, TopicName: "t", NumPartitions: 1}
-		topic.Config = map[string]string{"table.enable": "true"}
-		_, err = s.Plane().CreateTopics(t.Context(), &ops.CreateTopicsRequest{Topics: []ops.CreateTopic{topic}})
-		require.NoError(t, err)
-		listAs := func(level int) string {
-			header := map[string]string{"Content-Type": "application/json", "X-Cpnode-Broker": fmt.Sprint(level)}
-			code, body := t.Request(http.MethodPost, testbed.URL(s)+"/v1/list-tables", "{}", header)
-			require.Equal(t, http.StatusOK, code, body)
-			return body
-		}
-		require.Contains(t, listAs(1), `"brokers":[]`)
-		require.NotContains(t, listAs(ops.FeatureLevel), `"brokers":[]`)
 	})
 }

@@ -67,28 +67,3 @@ func (s *Sessions) Releases() (all []BrokerRelease, isComplete bool) {
 	slices.SortFunc(all, func(x, y BrokerRelease) int { return cmp.Compare(x.BrokerID, y.BrokerID) })
 	return all, isComplete
 }
-
-// NamesBelow returns the names of the brokers without disks that do not support a feature level, in order. It leaves out a name that a
-// broker which does support it has too, as during a restart.
-func (s *Sessions) NamesBelow(level uint64) []string {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	var older []string
-	for _, known := range s.brokers {
-		if known.transientName != "" && known.release != nil && known.release.FeatureLevel < level {
-			older = append(older, known.transientName)
-		}
-	}
-	if len(older) == 0 {
-		return nil
-	}
-	slices.Sort(older)
-	older = slices.Compact(older)
-	for _, known := range s.brokers {
-		supportsLevel := known.release != nil && known.release.FeatureLevel >= level
-		if at, found := slices.BinarySearch(older, known.transientName); found && supportsLevel {
-			older = slices.Delete(older, at, at+1)
-		}
-	}
-	return older
-}

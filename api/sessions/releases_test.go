@@ -26,7 +26,6 @@ func TestReleasesAreCompleteOnceEachBrokerWasHeard(t *testing.T) {
 	beat(newer, current)
 	_, isComplete = c.Releases()
 	require.False(t, isComplete)
-	require.Empty(t, c.NamesBelow(11))
 	c.clock.Advance(liveWithin)
 	_, isComplete = c.Releases()
 	require.True(t, isComplete, "a broker that stays silent is not running")
@@ -35,8 +34,4 @@ func TestReleasesAreCompleteOnceEachBrokerWasHeard(t *testing.T) {
 	all, isComplete := c.Releases()
 	require.True(t, isComplete)
 	require.Equal(t, []BrokerRelease{{older.BrokerID, "x", "", 0}, {newer.BrokerID, "y", "0.7.0", 11}}, all)
-	require.Equal(t, []string{"x"}, c.NamesBelow(11))
-
-	beat(c.registerTransient("x", "its successor"), current)
-	require.Empty(t, c.NamesBelow(11))
 }

@@ -7,7 +7,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/cpnode/cpnode/admin/acladmin"
-	"github.com/cpnode/cpnode/cmd/cpnode/internal/command/cluster"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/test/framework/oidc"
 )
@@ -77,17 +76,4 @@ func TestGroupsThatMatchNothing(t *testing.T) {
 		{exitOK, "", "quota list" + at, "^no quotas"},
 		{exitOK, "", "quota set User:Group:analysts --produce 1MiB" + at, "quota user=Group:analysts"},
 	})
-}
-
-func TestUpgradeWarnsOfSharedNames(t *testing.T) {
-	t.Parallel()
-	n := startDev(t, filepath.Join(t.TempDir(), "data"))
-	for _, level := range []int64{ops.RetentionLevel - 1, ops.GroupACLsLevel - 1} {
-		said, err := cluster.UpgradeEffects(t.Context(), n.client, level)
-		require.NoError(t, err)
-		require.Contains(t, said, "sasl.oauthbearer.shared.names")
-	}
-	said, err := cluster.UpgradeEffects(t.Context(), n.client, ops.GroupACLsLevel)
-	require.NoError(t, err)
-	require.Empty(t, said)
 }

@@ -12,7 +12,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/cli"
-	"github.com/cpnode/cpnode/cmd/cpnode/internal/command/cluster"
 	"github.com/cpnode/cpnode/internal/net/loopback"
 	"github.com/cpnode/cpnode/ops"
 )
@@ -37,9 +36,6 @@ func TestOlderTopicIsCompactedOnceMarked(t *testing.T) {
 
 	require.NoError(t, n.Stop())
 	n = startDev(t, dir, "--kafka.listen.addr="+broker, "--compaction.interval.ms=20")
-	said, err := cluster.UpgradeEffects(t.Context(), n.client, ops.CompactionLevel-1)
-	require.NoError(t, err)
-	require.Contains(t, said, "keep every record until `"+cli.Program+" topic compact NAME`: orders.\n")
 	require.Contains(t, topic(exitFailed, "", "compact plain"), "topic alter plain --config cleanup.policy=compact")
 	require.Contains(t, topic(exitFailed, "n\n", "compact orders"), "all but the last record of each key in topic orders")
 	require.Contains(t, topic(exitOK, "", "alter orders --config cleanup.policy=compact"), unmarked,

@@ -122,7 +122,7 @@ var (
 	OlderBrokers = define("older_brokers", info, "some brokers run an older release",
 		"Upgrade or stop those brokers before `cpnode cluster upgrade`.")
 	BrokersBelowLevel = define("brokers_below_level", info, "some brokers run an older release",
-		"Upgrade or stop those brokers. They serve clients without the rules of later releases, and convert no tables.")
+		"Upgrade or stop those brokers. The nodes reject them, because they do not support the cluster's feature level.")
 )
 
 // The problems of the archive, and of the ownership of the object store prefix.

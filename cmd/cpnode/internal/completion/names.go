@@ -25,7 +25,7 @@ type Source func(ctx context.Context, client *api.Client, prefix string) ([]stri
 // FirstArguments says what the first argument of a verb names.
 var FirstArguments = map[string]Source{
 	"topic describe": LiveTopics, "topic alter": LiveTopics, "topic delete": LiveTopics,
-	"topic delete-records": LiveTopics, "topic undelete": trashedTopicNames, "topic compact": UnmarkedTopicNames,
+	"topic delete-records": LiveTopics, "topic undelete": trashedTopicNames, "topic compact": unmarkedTopicNames,
 	"switch begin": LiveTopics, "switch status": LiveTopics, "switch override": LiveTopics,
 	"migrate status": migratingTopicNames, "migrate verify": migratingTopicNames, "migrate switch": migratingTopicNames,
 	"migrate revert": migratingTopicNames, "migrate finish": migratingTopicNames, "migrate revert-group": Groups,
@@ -50,13 +50,13 @@ func Offerable(names []string, prefix string) []string {
 // The sources of topic names.
 var (
 	// LiveTopics leaves out the topics that were deleted.
-	LiveTopics         = TopicNamesWithout(func(t ops.TopicInfo) bool { return t.DeletedAt >= 0 })
-	trashedTopicNames  = TopicNamesWithout(func(t ops.TopicInfo) bool { return t.PurgeAt == 0 })
-	UnmarkedTopicNames = TopicNamesWithout(func(t ops.TopicInfo) bool { return !topicinfo.MayBeMarked(&t) })
+	LiveTopics         = topicNamesWithout(func(t ops.TopicInfo) bool { return t.DeletedAt >= 0 })
+	trashedTopicNames  = topicNamesWithout(func(t ops.TopicInfo) bool { return t.PurgeAt == 0 })
+	unmarkedTopicNames = topicNamesWithout(func(t ops.TopicInfo) bool { return !topicinfo.MayBeMarked(&t) })
 )
 
-// TopicNamesWithout is the source of the topics that the caller can see, except the unwanted ones.
-func TopicNamesWithout(unwanted func(ops.TopicInfo) bool) Source {
+// topicNamesWithout is the source of the topics that the caller can see, except the unwanted ones.
+func topicNamesWithout(unwanted func(ops.TopicInfo) bool) Source {
 	return func(ctx context.Context, client *api.Client, _ string) ([]string, error) {
 		all, err := topicadmin.ListVisible(ctx, client, api.Stale())
 		if err != nil {
@@ -102,7 +102,7 @@ func userNames(ctx context.Context, client *api.Client, _ string) ([]string, err
 	return lists.Map(all.Users, func(u ops.UserInfo) string { return u.Name }), nil
 }
 
-var migratingTopicNames = TopicNamesWithout(func(t ops.TopicInfo) bool { return t.DeletedAt >= 0 || !t.Migration.Active() })
+var migratingTopicNames = topicNamesWithout(func(t ops.TopicInfo) bool { return t.DeletedAt >= 0 || !t.Migration.Active() })
 
 // TransactionalIDs is the Source of transactional ids. It reads one page.
 func TransactionalIDs(ctx context.Context, client *api.Client, prefix string) (ids []string, err error) {

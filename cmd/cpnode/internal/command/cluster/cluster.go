@@ -15,7 +15,6 @@ import (
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/connection"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/guard"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/output"
-	"github.com/cpnode/cpnode/ops"
 )
 
 // Command returns `cpnode cluster`.
@@ -116,62 +115,4 @@ func transferCommand() *cobra.Command {
 			}
 		})
 	})
-}
-
-func upgradeCommand() *cobra.Command {
-	c := &cobra.Command{
-		Use:   "upgrade",
-		Short: "Raise the feature level to the highest that this version supports",
-		Long: `Enables the features of this version once the version runs on every node. Until then
-the cluster behaves as before and any node can be downgraded; afterwards no node
-can. The upgrade is rejected while a member is unreachable, or a node or a broker in
-service runs an older version; the error identifies the process. Any effects on
-existing topics are shown before the confirmation prompt.`,
-		Example: "  cpnode cluster upgrade",
-	}
-	yes := guard.AddYesFlag(c)
-	allowsOlder := c.Flags().Bool("allow-older-brokers", false, "upgrade even if stateless brokers run an older version")
-	return connection.Command(c, func(ctx context.Context, s *connection.Session, _ []string) error {
-		status, err := s.ClusterStatus(ctx, &api.ClusterStatusRequest{})
-		if err != nil {
-			return err
-		}
-		if err := checkOlderBrokers(s.Cmd, status, *allowsOlder); err != nil {
-			return err
-		}
-		effects, err := UpgradeEffects(ctx, s.Client, status.FeatureLevel)
-		if err != nil {
-			return err
-		}
-		fmt.Fprint(s.Cmd.ErrOrStderr(), effects)
-		if err := guard.Confirm(s.Cmd, *yes || status.FeatureLevel >= ops.FeatureLevel, "Raise the feature level? Nodes cannot be "+
-			"downgraded afterwards."); err != nil {
-			return err
-		}
-		answer, err := s.ClusterUpgrade(ctx, &api.ClusterUpgradeRequest{Level: ops.FeatureLevel, AllowOlderBrokers: *allowsOlder})
-		return s.Report(answer, err, func(p *output.Printer) {
-			if answer.From == answer.To {
-				p.Linef("the cluster is already at feature level %d; this version supports %d", answer.To, ops.FeatureLevel)
-				return
-			}
-			p.Linef("feature level %d -> %d", answer.From, answer.To)
-		})
-	})
-}
-
-// checkOlderBrokers speaks up before the confirmation prompt. The leader checks again, for brokers that join meanwhile.
-func checkOlderBrokers(cmd *cobra.Command, status *api.ClusterStatusResponse, isAllowed bool) error {
-	if len(status.OlderBrokers) == 0 {
-		return nil
-	}
-	var names []string
-	for _, b := range status.OlderBrokers {
-		names = append(names, b.Name)
-	}
-	older := "these brokers run an older release: " + output.FirstNames(names)
-	if !isAllowed && status.FeatureLevel < ops.FeatureLevel {
-		return fmt.Errorf("%s; upgrade or stop them first, or let them continue without the new rules with --allow-older-brokers", older)
-	}
-	output.Warn(cmd, older+"; they serve clients without the rules of later releases, such as schema validation, and convert no tables")
-	return nil
 }

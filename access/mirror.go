@@ -34,7 +34,7 @@ func (g *Guard) Snapshot(tx *store.ReadTx) (_ *Snapshot, err error) {
 		s.OAuthKeys = g.oauth.Export()
 	}
 	s.Access, err = tx.Access()
-	s.ExclusiveNames = beganWithExclusiveNames(tx.Meta().FeatureLevel, &s.Access)
+	s.ExclusiveNames = !s.Access.SharedNames
 	err = errors.Join(err,
 		tx.Users(func(name string, u *store.User) { s.Users[name] = u }),
 		tx.ACLs(func(acl store.ACL) { s.ACLs = append(s.ACLs, acl) }))

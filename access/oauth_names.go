@@ -25,11 +25,6 @@ const (
 // likeSubject matches the beginning of a name as Subject writes it.
 var likeSubject = regexp.MustCompile(`^(CN|C|L|ST|STREET|O|OU|DC|UID|[0-9]+(\.[0-9]+)+)=`)
 
-// beganWithExclusiveNames reports whether a cluster has never run at a feature level at which tokens could have any name.
-func beganWithExclusiveNames(level uint64, row *store.Access) bool {
-	return !row.SharedNames && !ops.SharesNames(level)
-}
-
 // rejectsSharedNames applies the configuration, or else the cluster's default.
 func (g *Guard) rejectsSharedNames(r *rules) bool {
 	if g.sharedNames == oauth.SharedNamesAuto {

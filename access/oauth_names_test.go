@@ -59,7 +59,6 @@ func TestTokensNamedLikeOthers(t *testing.T) {
 		accepted, warns bool
 	}{
 		"a new cluster":          {oauth.SharedNamesAuto, []uint64{9}, false, false},
-		"during an upgrade":      {oauth.SharedNamesAuto, []uint64{8}, true, true},
 		"after an upgrade":       {oauth.SharedNamesAuto, []uint64{8, 9}, true, true},
 		"allowed in a new one":   {oauth.SharedNamesAllow, []uint64{9}, true, false},
 		"rejected in an old one": {oauth.SharedNamesReject, []uint64{8, 9}, false, false},

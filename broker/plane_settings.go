@@ -23,5 +23,5 @@ func (b *Broker) planeLimits() ops.Limits {
 
 // topicDefaults are the configs that a new topic gets, if the leader is configured like this broker's node.
 func (b *Broker) topicDefaults() map[string]string {
-	return b.plane.Settings().NewTopics.ConfigAt(b.featureLevel())
+	return b.plane.Settings().NewTopics.Config()
 }

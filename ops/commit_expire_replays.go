@@ -97,7 +97,7 @@ type dropReplays struct {
 	asOfMs      int64  // when the request began
 	retentionMs int64  // how long a replay is kept
 	rows        int64  // replays that the entry may remove
-	from        uint64 // the file id to start at; logged only if it is not 0, from ClockLevel on
+	from        uint64 // the file id to start at; logged only if it is not 0, under skipsFutureReplays
 }
 
 func (*dropReplays) Op() string { return "expire-replays" }

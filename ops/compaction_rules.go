@@ -14,7 +14,7 @@ func HasCleanupPolicy(config map[string]string, policy string) bool {
 }
 
 // CheckCompactionLags returns an INVALID_CONFIG error if the minimum compaction lag is above the maximum. config must be the
-// topic's complete config. create-topics makes this check from CompactionLevel on, and only if one of the lags changes.
+// topic's complete config. create-topics makes this check only if one of the lags changes.
 func CheckCompactionLags(config map[string]string) *Error {
 	least := topicconfig.MinCompactionLagMs.Of(config)
 	most := topicconfig.MaxCompactionLagMs.Of(config)

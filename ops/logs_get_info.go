@@ -41,7 +41,7 @@ type LogInfo struct {
 	Copy LogCopy `json:"copy,omitzero" doc:"Only for a log that is or was part of a migration."`
 }
 
-// OlderElsewhere reports whether tiered storage has records that are older than all diskless records of the log. From TiersLevel
+// OlderElsewhere reports whether tiered storage has records that are older than all diskless records of the log. From feature level 3
 // on, enforce-retention skips such a log, and only the partition leader expires it.
 func (l *LogInfo) OlderElsewhere() bool {
 	return l.Error == None && remoteStartsEarlier(l.RemoteLogStartOffset, l.LogStartOffset, l.DisklessStartOffset)

@@ -88,7 +88,7 @@ type pruneSteps struct {
 // Next returns a command if the prune would change the log. Otherwise the partition needs no entry.
 func (s *pruneSteps) Next(tx *store.ReadTx, _ int64) (Command, error) {
 	// The leader checks for reasons not to prune (pruneHold) at every feature level, since not proposing an entry is always
-	// compatible with older nodes. Apply may do so only from TiersLevel on.
+	// compatible with older nodes. Apply may do so only from feature level 3 on.
 	d, err := s.command.decide(tx, func(l *store.Log) (pruneHold, error) { return pruneHoldOf(tx, s.command.log, l, s.pendingDoubt) })
 	if err != nil {
 		return nil, err
@@ -177,7 +177,7 @@ func (c *pruneLog) decide(tx *store.ReadTx, holdOf func(*store.Log) (pruneHold, 
 // offset that clients see does not change, because the records can still be read from tiered storage.
 func (c *pruneLog) Apply(tx *store.WriteTx, nowMs int64) (any, error) {
 	d, err := c.decide(&tx.ReadTx, func(l *store.Log) (pruneHold, error) {
-		// Releases before TiersLevel apply the entry without checking for a hold, and all nodes must compute the same state.
+		// Releases before feature level 3 apply the entry without checking for a hold, and all nodes must compute the same state.
 		if !rulesOf(&tx.ReadTx).checksTiers() {
 			return pruneHold{}, nil
 		}

@@ -12,7 +12,7 @@ import (
 	"github.com/cpnode/cpnode/internal/kafka/topicname"
 )
 
-// The keys of a share group's config. They require ShareGroupsLevel.
+// The keys of a share group's config.
 const (
 	ShareAssignmentInterval = "share.assignment.interval.ms"
 	ShareAutoOffsetReset    = "share.auto.offset.reset"
@@ -30,7 +30,7 @@ var shareConfigKeys = []string{
 	ShareLockDuration, ShareRenew, ShareSessionTimeout,
 }
 
-// The keys that give a share group a dead-letter topic (KIP-1191). They require DeadLettersLevel.
+// The keys that give a share group a dead-letter topic (KIP-1191).
 const (
 	ShareDeadLetterTopic = "errors.deadletterqueue.topic.name"
 	ShareDeadLetterCopy  = "errors.deadletterqueue.copy.record.enable"

@@ -11,7 +11,7 @@ import (
 // StreamsGroupType is the type of a group whose members are the threads of a Kafka Streams application, and hold its tasks (KIP-1071).
 const StreamsGroupType = "streams"
 
-// The keys of a streams group's config. They require StreamsGroupsLevel.
+// The keys of a streams group's config.
 const (
 	StreamsAcceptableRecoveryLag = "streams.acceptable.recovery.lag"
 	StreamsAssignmentInterval    = "streams.assignment.interval.ms"

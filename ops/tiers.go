@@ -2,7 +2,7 @@ package ops
 
 import "github.com/cpnode/cpnode/store"
 
-// This file holds the rules for Kafka's tiered storage, which apply from TiersLevel on. The control plane cannot see that
+// This file holds the rules for Kafka's tiered storage, which apply from feature level 3 on. The control plane cannot see that
 // storage, and knows it only from brokers' reports. A report may be wrong, late, or about another log's records. Two invariants
 // must hold anyway: no report removes records that exist nowhere else, and none makes list-offsets return an earliest offset that
 // no tier has.
@@ -93,7 +93,7 @@ func sealedByOperator(r *store.Registration) bool {
 	return r.ClassicToDisklessStartOffset >= 0 && r.SealedBy == noBroker
 }
 
-// isPruneBlocked reports whether pruning of a log waits for an operator, as responses show it. It is always false below TiersLevel.
+// isPruneBlocked reports whether pruning of a log waits for an operator, as responses show it. It is always false below feature level 3.
 func isPruneBlocked(tx *store.ReadTx, key store.LogKey) (bool, error) {
 	if !rulesOf(tx).checksTiers() {
 		return false, nil

@@ -9,20 +9,17 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// TopicDefaults holds the configs that create-topics copies into the config of a new topic, from TopicDefaultsLevel on.
+// TopicDefaults holds the configs that create-topics copies into the config of a new topic.
 type TopicDefaults struct {
 	// A retention below 1 means no limit, and is not copied.
 	RetentionMs, RetentionBytes int64
 	// Configs has the defaults for timestamps, compression and compaction, as in "compression.type=zstd;delete.retention.ms=1000".
-	// They apply from TopicConfigDefaultsLevel on. Invalid items are ignored.
+	// Invalid items are ignored.
 	Configs string `json:",omitzero"`
 }
 
 // Config returns the defaults as topic configs, or nil if there are none.
 func (d TopicDefaults) Config() map[string]string { return d.configUnder(FeatureLevel) }
-
-// ConfigAt is TEMPORARY.
-func (d TopicDefaults) ConfigAt(level uint64) map[string]string { return d.configUnder(rules(level)) }
 
 // configUnder returns the defaults that apply at a feature level, or nil if there are none.
 func (d TopicDefaults) configUnder(level rules) map[string]string {

@@ -8,7 +8,7 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// From OffsetsFeedLevel on, the names of Kafka's internal topics have rules of their own:
+// The names of Kafka's internal topics have rules of their own:
 //
 //   - A new __consumer_offsets is the offsets feed, which the leader fills with the groups and offsets of the state. It is always
 //     compacted, keeps its name and its number of partitions, and takes records from nobody else.

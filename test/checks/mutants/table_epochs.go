@@ -32,7 +32,7 @@ var epochMutations = []mutation.Row{
 	{"restore: an old repeat is taken for a gap", "ops/commit_plan.go",
 		" && ahead <= math.MaxInt32/2", "", test("./broker/brokertest", "TestIdempotentProducerSkipsWhatARestoreLost")},
 	{"restore: groups keep their members", "raftnode/datadir/lineage.go",
-		"return inSteps(s, emptyGroups)", "return nil", test("./raftnode/datadir", "TestLineageReachesEveryPartitionAndGroup")},
+		"return raised, inSteps(s, emptyGroups)", "return raised, nil", test("./raftnode/datadir", "TestLineageReachesEveryPartitionAndGroup")},
 	{"restore: watchers still see former brokers", "raftnode/datadir/lineage.go",
 		"return tx.AmendLastEntry()", "return nil", test("./raftnode/datadir", "TestFormerBrokersAreFencedAtEveryLevel")},
 	{"restore: a read-only cluster uploads records", "broker/produce.go",

@@ -44,7 +44,7 @@ var recordMutations = []mutation.Row{
 	{"another cluster's objects taken for orphans", "purger/orphans.go",
 		`case owner != "":`, `case owner == "none":`, test("./cmd/cpnode", "TestObjectsOfOtherClustersAreNoOrphans")},
 	{"retention moves over a classic prefix", "ops/logs_enforce_retention.go",
-		"return l, true, prefix || (hasTierRules(tx) && hasOlderRemoteRecords(&l)), err",
-		"return l, true, (prefix && false) || (hasTierRules(tx) && hasOlderRemoteRecords(&l)), err",
+		"return l, true, prefix || (rulesOf(tx).checksTiers() && hasOlderRemoteRecords(&l)), err",
+		"return l, true, (prefix && false) || (rulesOf(tx).checksTiers() && hasOlderRemoteRecords(&l)), err",
 		test("./ops", "TestGoldenTraces")},
 }

@@ -5,7 +5,7 @@ import "github.com/cpnode/cpnode/test/framework/mutation"
 // tierMutations are of what the state believes of tiered storage.
 var tierMutations = []mutation.Row{
 	{"claim beyond the end prunes the log", "ops/logs_prune.go",
-		"hasTierRules(tx) && c.highestRemote >= l.HighWatermark", "hasTierRules(tx) && c.highestRemote < -1",
+		"rulesOf(tx).checksTiers() && c.highestRemote >= l.HighWatermark", "rulesOf(tx).checksTiers() && c.highestRemote < -1",
 		test("./ops", "TestClaimBeyondTheEndPrunesNothing")},
 	{"log start moves past what tiered storage holds", "ops/logs_prune.go",
 		"return min(first.BaseOffset, c.highestRemote+1)", "return first.BaseOffset",
@@ -17,7 +17,7 @@ var tierMutations = []mutation.Row{
 		"l.RemoteLogStartOffset = max(l.RemoteLogStartOffset, offset)", "_ = offset",
 		test("./ops", "TestEarliestFollowsDeletedRecords")},
 	{"retention of a log with older records elsewhere", "ops/logs_enforce_retention.go",
-		"hasTierRules(tx) && hasOlderRemoteRecords(&l)", "hasTierRules(tx) && hasOlderRemoteRecords(&l) && false",
+		"rulesOf(tx).checksTiers() && hasOlderRemoteRecords(&l)", "rulesOf(tx).checksTiers() && hasOlderRemoteRecords(&l) && false",
 		test("./ops", "TestRetentionLeavesALogWithOlderRecordsElsewhere")},
 	{"age counted by a clock that was ahead", "ops/logs_enforce_retention.go",
 		"nowMs = s.clock.proposerMs", "_ = s.clock.proposerMs", test("./ops", "TestRetentionGoesByTheClockOfTheRequest")},
@@ -31,7 +31,7 @@ var tierMutations = []mutation.Row{
 		"hold.prefixNotUploaded = stateOf(&t, &r).ClassicPrefixOnlyOnLocalDisks()",
 		"hold.prefixNotUploaded = stateOf(&t, &r) == StateSwitchPending", test("./ops", "TestPrefixThatIsUploadedIsNotPruned")},
 	{"entry prunes what its proposer did not know of", "ops/logs_prune.go",
-		"if !hasTierRules(&tx.ReadTx) {", "if hasTierRules(&tx.ReadTx) {", test("./ops", "TestPruneUnderWayStops")},
+		"if !rulesOf(&tx.ReadTx).checksTiers() {", "if rulesOf(&tx.ReadTx).checksTiers() {", test("./ops", "TestPruneUnderWayStops")},
 	{"restored state trusts remote storage", "raftnode/datadir/restore.go",
 		"id.Doubt, err = rollbackNote(&tx.ReadTx)",
 		"_, err = rollbackNote(&tx.ReadTx)",

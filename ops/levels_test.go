@@ -63,6 +63,3 @@ const (
 	ClockLevel               = 3
 	EventsFeatureLevel       = 2
 )
-
-// SharesNames is TEMPORARY.
-func SharesNames(level uint64) bool { return rules(level).sharesNames() }

@@ -59,7 +59,7 @@ type lease struct {
 // another broker: a refusal by lockedRules would be fatal to them.
 const closingTime = 4 * watchEvery
 
-var lockedRules = &rules{Access: store.Access{On: true}}
+var lockedRules = &rules{On: true}
 
 // NewMirror ignores the SuperUsers of config: they come with each snapshot.
 func NewMirror(config Config) *Mirror {

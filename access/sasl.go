@@ -92,7 +92,7 @@ func (g *Guard) scram(id Identity, mechanism string) (Exchange, error) {
 		var c *store.Credential
 		c, found = g.credential(name, mechanism)
 		id.Name, id.Created = name, found.Created
-		return scram.StoredCredentials{KeyFactors: scram.KeyFactors{Salt: string(c.Salt), Iters: int(c.Iterations)}, StoredKey: c.StoredKey, ServerKey: c.ServerKey}, nil
+		return scram.StoredCredentials{Salt: string(c.Salt), Iters: int(c.Iterations), StoredKey: c.StoredKey, ServerKey: c.ServerKey}, nil
 	})
 	if err != nil {
 		return nil, err

@@ -116,8 +116,8 @@ func codesIn(v reflect.Value, codes []ops.Code) []ops.Code {
 			codes = append(codes, ops.Code(v.String()))
 		}
 	case reflect.Struct:
-		for i := range v.NumField() {
-			codes = codesIn(v.Field(i), codes)
+		for _, field := range v.Fields() {
+			codes = codesIn(field, codes)
 		}
 	case reflect.Slice:
 		for i := range v.Len() {

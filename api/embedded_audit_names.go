@@ -60,8 +60,8 @@ func collectIDs(v reflect.Value, ids map[store.TopicID]bool) {
 			ids[v.Interface().(store.TopicID)] = true
 		}
 	case reflect.Struct:
-		for i := range v.NumField() {
-			collectIDs(v.Field(i), ids)
+		for _, field := range v.Fields() {
+			collectIDs(field, ids)
 		}
 	case reflect.Slice:
 		if v.Type().Elem().Kind() == reflect.Uint8 {

@@ -85,7 +85,7 @@ func TestAnEarlierStateNeedsObjectsThatTheNewestHasDropped(t *testing.T) {
 				require.EqualValues(t, 1, loss.Objects)
 				requireNewestComplete(t, objects, loss)
 				require.EqualValues(t, 2, startRestored(t, objects, archive.RestoreOptions{
-					Source: archive.Source{ToIndex: loss.Complete.Index},
+					ToIndex: loss.Complete.Index,
 				}).highWatermark())
 			})
 		})

@@ -474,7 +474,7 @@ func TestARestoreFromTheCopyEndsASweepBeforeItDeletes(t *testing.T) {
 		m.target.hook(func(verb, name string) error {
 			if verb == "put" && strings.Contains(name, "/floors/") {
 				once.Do(func() {
-					earlier := archive.RestoreOptions{Source: archive.Source{ToIndex: before.Index}}
+					earlier := archive.RestoreOptions{ToIndex: before.Index}
 					if _, _, err := restore(t, m.target.another(), earlier); err != nil {
 						t.Error(err)
 					}
@@ -498,7 +498,7 @@ func TestAMirrorFollowsARestoredCluster(t *testing.T) {
 		m.awaitCopyOf(undone)
 		first := m.owner.id()
 		require.NoError(t, m.owner.Close())
-		m.owner = startRestored(t, m.source.another(), archive.RestoreOptions{Source: archive.Source{ToIndex: earlier}})
+		m.owner = startRestored(t, m.source.another(), archive.RestoreOptions{ToIndex: earlier})
 		m.awaitCopyOf(m.write())
 		m.requireCaughtUp()
 		_, err := replay(t, archive.Source{Objects: m.target, ClusterID: first})

@@ -24,8 +24,8 @@ func TestRestoreOfAnEarlierStateKeepsLaterHolds(t *testing.T) {
 		old := startOwner(t, objects)
 		key := old.mustWrite()
 		var notices []string
-		options := archive.RestoreOptions{Notice: func(text string) { notices = append(notices, text) }}
-		options.ToIndex = old.meta().AppliedIndex
+		options := archive.RestoreOptions{Notice: func(text string) { notices = append(notices, text) },
+			ToIndex: old.meta().AppliedIndex}
 		old.hold(time.Hour)
 		require.NoError(t, old.Close())
 
@@ -50,8 +50,8 @@ func TestRestoreWarnsOfHoldsThatItCannotRead(t *testing.T) {
 		old := startOwner(t, objects)
 		old.archiveWrites(1)
 		var notices []string
-		options := archive.RestoreOptions{Notice: func(text string) { notices = append(notices, text) }}
-		options.ToIndex = old.meta().AppliedIndex
+		options := archive.RestoreOptions{Notice: func(text string) { notices = append(notices, text) },
+			ToIndex: old.meta().AppliedIndex}
 		old.hold(time.Hour)
 		require.NoError(t, old.Close())
 		segments := objects.keys(t, "/segments/")

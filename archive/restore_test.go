@@ -57,7 +57,7 @@ func TestRestoreDuringARaiseOfTheFloor(t *testing.T) {
 		old := startOwner(t, objects)
 		key := old.mustWrite()
 		old.mustRun("archiver")
-		needsKey := archive.RestoreOptions{Source: archive.Source{ToIndex: old.meta().AppliedIndex}}
+		needsKey := archive.RestoreOptions{ToIndex: old.meta().AppliedIndex}
 		old.deleteRecords()
 		var restoreErr error
 		objects.hook(func(verb, key string) error {
@@ -79,7 +79,7 @@ func TestFloorThatRoseBeforeTheClaimStopsTheRestore(t *testing.T) {
 		old.mustWrite()
 		old.mustRun("archiver")
 		_, _, err := restore(t, objects.another(),
-			archive.RestoreOptions{Source: archive.Source{ToIndex: old.meta().AppliedIndex}, Confirm: func(archive.Point) error {
+			archive.RestoreOptions{ToIndex: old.meta().AppliedIndex, Confirm: func(archive.Point) error {
 				old.deleteRecords()
 				return old.run("file-cleaner")
 			}})
@@ -136,7 +136,7 @@ func TestWrongRestoreCanBeUndoneForOneWindow(t *testing.T) {
 		second := old.mustWrite()
 		require.NoError(t, old.Close())
 
-		c, _, err := restore(t, objects, archive.RestoreOptions{Source: archive.Source{ToIndex: early}})
+		c, _, err := restore(t, objects, archive.RestoreOptions{ToIndex: early})
 		require.NoError(t, err)
 		c.ArchiveWindow = time.Hour
 		wrong := start(t, c)
@@ -148,7 +148,7 @@ func TestWrongRestoreCanBeUndoneForOneWindow(t *testing.T) {
 		require.False(t, safe.Safe)
 		require.NoError(t, wrong.Close())
 
-		right := startRestored(t, objects, archive.RestoreOptions{Source: archive.Source{ClusterID: old.id()}})
+		right := startRestored(t, objects, archive.RestoreOptions{ClusterID: old.id()})
 		require.EqualValues(t, 2, right.highWatermark())
 		require.Greater(t, right.Node().Lineage().LeaderEpoch, wrong.Node().Lineage().LeaderEpoch)
 
@@ -365,12 +365,12 @@ func TestKilledRestoreCanBeRepeated(t *testing.T) {
 			}
 			return ctx.Err()
 		})
-		_, _, err := archive.Restore(ctx, archive.RestoreOptions{Source: archive.Source{Objects: objects}}, c.Node.DataDir, self)
+		_, _, err := archive.Restore(ctx, archive.RestoreOptions{Objects: objects}, c.Node.DataDir, self)
 		require.ErrorIs(t, err, context.Canceled)
 
 		objects.hook(nil)
 		c.Node.DataDir = left
-		_, _, err = archive.Restore(t.Context(), archive.RestoreOptions{Source: archive.Source{Objects: objects}}, left, self)
+		_, _, err = archive.Restore(t.Context(), archive.RestoreOptions{Objects: objects}, left, self)
 		require.NoError(t, err)
 		start(t, c).mustWrite()
 	})

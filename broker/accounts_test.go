@@ -20,7 +20,7 @@ type (
 
 func deleting(user string, change func(*filter)) *kmsg.DeleteACLsRequest {
 	// The value 1 means ANY.
-	f := filter{ResourceType: 1, ResourcePatternType: 1, Operation: 1, PermissionType: 1, Principal: kmsg.StringPtr("User:" + user)}
+	f := filter{ResourceType: 1, ResourcePatternType: 1, Operation: 1, PermissionType: 1, Principal: new("User:" + user)}
 	change(&f)
 	return &kmsg.DeleteACLsRequest{Version: 3, Filters: []filter{f}}
 }
@@ -38,7 +38,7 @@ func TestACLsAreKeptAsInKafka(t *testing.T) {
 					ResourcePatternType: 1,
 					Operation:           1,
 					PermissionType:      1,
-					Principal:           kmsg.StringPtr("User:shop"),
+					Principal:           new("User:shop"),
 				}
 				for _, r := range admin.ask(list).(*kmsg.DescribeACLsResponse).Resources {
 					for _, a := range r.ACLs {
@@ -54,10 +54,10 @@ func TestACLsAreKeptAsInKafka(t *testing.T) {
 				allowing("shop", "write", "topic", "or"), allowing("shop", "read", "group", "or"),
 			}})
 			step("delete by the empty name", deleting("shop", func(f *filter) { f.ResourceName = new(string) }))
-			step("delete by another name", deleting("shop", func(f *filter) { f.ResourceName = kmsg.StringPtr("orders") }))
+			step("delete by another name", deleting("shop", func(f *filter) { f.ResourceName = new("orders") }))
 			step("delete what applies to a topic", deleting("shop", func(f *filter) {
 				f.ResourceType = kmsg.ACLResourceTypeTopic
-				f.ResourceName = kmsg.StringPtr("orders")
+				f.ResourceName = new("orders")
 				f.ResourcePatternType = kmsg.ACLResourcePatternTypeMatch
 			}))
 			many := &kmsg.CreateACLsRequest{Version: 3}

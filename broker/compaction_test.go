@@ -185,7 +185,7 @@ func TestMarkedTopicRefusesRecordsWithoutAKey(t *testing.T) {
 		l, key, late := dialLine(t, c.addr), []byte("k"), time.Now().Add(48*time.Hour).UnixMilli()
 		send := func(b recordbatch.Batch) string {
 			result := l.produce("t", b)
-			said := strings.Split(fmt.Sprint(kerr.ErrorForCode(result.ErrorCode)), ":")[0]
+			said, _, _ := strings.Cut(fmt.Sprint(kerr.ErrorForCode(result.ErrorCode)), ":")
 			for _, r := range result.ErrorRecords {
 				said += fmt.Sprint(" ", r.RelativeOffset)
 			}

@@ -37,7 +37,7 @@ func (b *Broker) offsetDelete(ctx context.Context, c *call, r *kmsg.OffsetDelete
 			p.ErrorCode = code
 			if info != nil {
 				offsets = append(offsets,
-					group.Offset{Topic: asked.Topic, LogRef: ops.LogRef{TopicID: info.TopicID, Partition: p.Partition}})
+					group.Offset{Topic: asked.Topic, TopicID: info.TopicID, Partition: p.Partition})
 				results = append(results, &p.ErrorCode)
 			}
 		}

@@ -79,8 +79,8 @@ func (a target) request(key kmsg.Key, version int16) kmsg.Request {
 		"Records":                            {[]byte(batchtest.Of(1, nil))},
 		"ReplicaID":                          {int32(-1)},
 		"PartitionMaxBytes":                  {int32(1 << 20)},
-		"ProtocolType":                       {kmsg.StringPtr("consumer")},
-		"Protocol":                           {kmsg.StringPtr("range")},
+		"ProtocolType":                       {new("consumer")},
+		"Protocol":                           {new("range")},
 		"IncludeAuthorizedOperations":        {true},
 		"IncludeTopicAuthorizedOperations":   {true},
 		"IncludeClusterAuthorizedOperations": {true},
@@ -191,7 +191,7 @@ func probes() []probe {
 		}},
 		{"Metadata that creates", func(a target) kmsg.Request {
 			return &kmsg.MetadataRequest{
-				Version: 9, AllowAutoTopicCreation: true, Topics: []kmsg.MetadataRequestTopic{{Topic: kmsg.StringPtr(a.topic + "-auto")}},
+				Version: 9, AllowAutoTopicCreation: true, Topics: []kmsg.MetadataRequestTopic{{Topic: new(a.topic + "-auto")}},
 			}
 		}},
 		{"CreateTopics of a new one", func(a target) kmsg.Request { return target{topic: a.topic + "-new"}.request(kmsg.CreateTopics, 7) }},

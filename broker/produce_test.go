@@ -96,7 +96,7 @@ func TestRefusalsAreExplainedWithinBounds(t *testing.T) {
 
 		transactional := producing("orders", -1,
 			slices.Repeat([][]byte{batchtest.Of(1, func(b *kmsg.RecordBatch) { b.Attributes = transactionalBit })}, 1000)...)
-		transactional.TransactionID = kmsg.StringPtr(strings.Repeat("t", 30_000))
+		transactional.TransactionID = new(strings.Repeat("t", 30_000))
 		require.Equal(t, kerr.InvalidRequest.Code, produced(l.ask(transactional))[999].ErrorCode)
 		require.NoError(t, b.Close())
 		require.Equal(t, 2, strings.Count(logged.String(), "rejected a record batch"))

@@ -33,7 +33,7 @@ func newCompacting(t *testing.T, config string) *compacting {
 // configure takes words: key=value, -key to unset one, and "mark".
 func (c *compacting) configure(words string) ops.CreatedTopic {
 	r := ops.CreateTopic{TopicID: smallTopic, TopicName: "small", NumPartitions: 1, Config: map[string]string{}}
-	for _, word := range strings.Fields(words) {
+	for word := range strings.FieldsSeq(words) {
 		if key, value, ok := strings.Cut(word, "="); ok {
 			r.Config[key] = value
 		} else if key, ok := strings.CutPrefix(word, "-"); ok {

@@ -28,7 +28,7 @@ func readTrace(t testing.TB, path string) []traceLine {
 	data, err := os.ReadFile(path)
 	require.NoError(t, err)
 	var lines []traceLine
-	for _, text := range bytes.Split(bytes.TrimSpace(data), []byte("\n")) {
+	for text := range bytes.SplitSeq(bytes.TrimSpace(data), []byte("\n")) {
 		var line traceLine
 		require.NoError(t, json.Unmarshal(text, &line))
 		lines = append(lines, line)

@@ -66,7 +66,7 @@ func (r *EnforceRetentionRequest) Begin(s Settings) Steps {
 			return &retentionSteps{
 				command:      retainLog{log: key, bytes: e.RetentionBytes, ms: e.RetentionMs, keepAtLeast: r.KeepAtLeast},
 				clock:        clock,
-				trimProgress: trimProgress{rowsPerEntry: s.RetentionRows, capLeft: capOrUnlimited(r.MaxBatchesPerRequest)},
+				rowsPerEntry: s.RetentionRows, capLeft: capOrUnlimited(r.MaxBatchesPerRequest),
 			}
 		},
 		respond: func(results []EnforcedRetention) any { return &EnforceRetentionResponse{Responses: results} },

@@ -71,7 +71,7 @@ func (r *PruneDisklessLogsRequest) Begin(s Settings) Steps {
 			return &pruneSteps{
 				command:      pruneLog{log: key, highestRemote: p.HighestRemoteOffset},
 				pendingDoubt: s.TierDoubt,
-				trimProgress: trimProgress{rowsPerEntry: s.PruneRows, capLeft: capOrUnlimited(r.MaxBatches)},
+				rowsPerEntry: s.PruneRows, capLeft: capOrUnlimited(r.MaxBatches),
 			}
 		},
 		respond: func(results []PrunedLog) any { return &PruneDisklessLogsResponse{Responses: results} },

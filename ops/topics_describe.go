@@ -42,7 +42,7 @@ func (r *DescribeTopicRequest) Query(tx *store.ReadTx, _ Limits) (_ any, err err
 	}
 	if !ok {
 		return &DescribeTopicResponse{Error: UnknownTopicOrPartition, Logs: []LogInfo{},
-			TopicInfo: TopicInfo{TopicID: r.TopicID, TopicName: r.TopicName, Partitions: -1, DeletedAt: -1}}, nil
+			TopicID: r.TopicID, TopicName: r.TopicName, Partitions: -1, DeletedAt: -1}, nil
 	}
 	response := &DescribeTopicResponse{Error: None, TopicInfo: topicInfo(id, &t), Logs: []LogInfo{}}
 	err = tx.LogsOfTopic(id, -1, func(k store.LogKey, l *store.Log) (bool, error) {

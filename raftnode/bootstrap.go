@@ -122,7 +122,7 @@ func (n *Node) SurveyPeers(ctx context.Context) (allEmpty bool, withState string
 // join if some belong to one cluster. If done is false, waiting lists the reasons.
 func (m *members) tryFormCluster(ctx context.Context, replies []peerReply) (done bool, waiting []string, err error) {
 	clusters := map[peer.ClusterID][]string{}
-	members := []datadir.Member{{Peer: Peer{ID: m.config.NodeID, Addr: m.advertised}, Instance: m.identity.Load().Instance}}
+	members := []datadir.Member{{ID: m.config.NodeID, Addr: m.advertised, Instance: m.identity.Load().Instance}}
 	for _, r := range replies {
 		switch {
 		case r.err != nil:

@@ -260,8 +260,8 @@ func TestFilesAreThisUsersOnly(t *testing.T) {
 
 func TestIdentityIsTheSameOnAllMembers(t *testing.T) {
 	t.Parallel()
-	members := []datadir.Member{{Peer: Peer{ID: "n2", Addr: "b:2"}, Instance: peer.InstanceID{2}},
-		{Peer: Peer{ID: "n1", Addr: "a:1"}, Instance: peer.InstanceID{1}}}
+	members := []datadir.Member{{ID: "n2", Addr: "b:2", Instance: peer.InstanceID{2}},
+		{ID: "n1", Addr: "a:1", Instance: peer.InstanceID{1}}}
 	var a, b datadir.Identity
 	a.Form(members)
 	b.Form([]datadir.Member{members[1], members[0]})

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -81,16 +82,16 @@ func (k *clocks) skewProblem() (reason string, skewed bool) {
 	if k.quorumAgrees(all, 0) {
 		return "", false
 	}
-	far := ""
+	var far strings.Builder
 	for _, c := range all {
 		if c.known && c.offset.Abs() > k.config.ClockMaxSkew {
-			far += fmt.Sprintf(", %s differs by %s", peer.NameOf(c.id), c.offset.Round(time.Millisecond))
+			far.WriteString(fmt.Sprintf(", %s differs by %s", peer.NameOf(c.id), c.offset.Round(time.Millisecond)))
 		}
 	}
 	if count(all, func(c voterClock) bool { return c.known }) <= len(all)/2 {
 		return k.lapsedPollsProblem(all), false
 	}
-	return fmt.Sprintf("this node's clock is more than %s from the clocks of a quorum%s", k.config.ClockMaxSkew, far), true
+	return fmt.Sprintf("this node's clock is more than %s from the clocks of a quorum%s", k.config.ClockMaxSkew, far.String()), true
 }
 
 // lapsedPollsProblem is skewProblem while too few measurements are current. Polls are the first thing to time out on an overloaded

@@ -2,6 +2,7 @@ package raftnode
 
 import (
 	"fmt"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -158,16 +159,16 @@ func (h *health) shortage() error {
 		return ops.Errorf(ops.StorageFull, "%s", low)
 	}
 	all := voters(h.servers())
-	full := ""
+	var full strings.Builder
 	left := len(all)
 	for _, s := range all {
 		if p := h.members.polls.of(s.ID); p.report != nil && p.report.Unfit == unfitSpace {
-			full += " " + peer.NameOf(s.ID)
+			full.WriteString(" " + peer.NameOf(s.ID))
 			left--
 		}
 	}
 	if left <= len(all)/2 {
-		return ops.Errorf(ops.StorageFull, "a majority of the voters is out of disk space:%s", full)
+		return ops.Errorf(ops.StorageFull, "a majority of the voters is out of disk space:%s", full.String())
 	}
 	return nil
 }

@@ -39,7 +39,7 @@ func TestLateSnapshotBelowTheLogIsRejected(t *testing.T) {
 
 		addr, id := leader.raft.LeaderWithID()
 		request := &raft.InstallSnapshotRequest{
-			RPCHeader:       raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(id), Addr: []byte(addr)},
+			ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(id), Addr: []byte(addr),
 			SnapshotVersion: snapshot.Version, Term: leader.raft.CurrentTerm(), LastLogIndex: snapshot.Index, LastLogTerm: snapshot.Term,
 			Configuration: raft.EncodeConfiguration(snapshot.Configuration), ConfigurationIndex: snapshot.ConfigurationIndex,
 			Size: snapshot.Size,

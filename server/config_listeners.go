@@ -64,8 +64,8 @@ func (c *Config) boundListeners() ([]kafkaListenerConfig, error) {
 		return nil, err
 	}
 	all := slices.DeleteFunc([]kafkaListenerConfig{
-		{Listener: ops.Listener{Name: ops.ProtocolPlaintext}, listen: c.KafkaAddr, key: kafkaAddrKey},
-		{Listener: ops.Listener{Name: ops.ProtocolSSL}, listen: c.KafkaTLSAddr, key: "kafka.tls.listen.addr"},
+		{Name: ops.ProtocolPlaintext, listen: c.KafkaAddr, key: kafkaAddrKey},
+		{Name: ops.ProtocolSSL, listen: c.KafkaTLSAddr, key: "kafka.tls.listen.addr"},
 	}, func(l kafkaListenerConfig) bool { return l.listen == "" })
 	for _, l := range named {
 		for _, other := range all {
@@ -77,7 +77,7 @@ func (c *Config) boundListeners() ([]kafkaListenerConfig, error) {
 				return nil, fmt.Errorf("%s: %s and %s both listen on %s; give each its own port", listenersKey, other.Name, l.Name, l.Addr)
 			}
 		}
-		all = append(all, kafkaListenerConfig{Listener: ops.Listener{Name: l.Name}, listen: l.Addr, key: listenersKey})
+		all = append(all, kafkaListenerConfig{Name: l.Name, listen: l.Addr, key: listenersKey})
 	}
 	if len(all) > maxKafkaListeners {
 		return nil, fmt.Errorf("%s: a broker can have at most %d listeners", listenersKey, maxKafkaListeners)

@@ -156,7 +156,7 @@ func TestAClusterThatWasRestoredWithoutAnObjectRepairsItFromTheCopy(t *testing.T
 		n.delete(missing)
 		n.config.Node.DataDir = t.TempDir()
 		n.config.Node.RaftAddr = t.FreeAddr()
-		options := archive.RestoreOptions{Source: archive.Source{Objects: n.cluster.Place.Objects}}
+		options := archive.RestoreOptions{Objects: n.cluster.Place.Objects}
 		self := raftnode.Peer{ID: n.config.Node.NodeID, Addr: n.config.Node.RaftAddr}
 		_, _, err := archive.Restore(t.Context(), options, n.config.Node.DataDir, self)
 		require.NoError(t, err)

@@ -123,7 +123,7 @@ func (s *Server) restore(ctx context.Context, note *datadir.RestoreNote) error {
 	var choice error // that only the operator can make
 	confirmed := false
 	report, point, err := archive.Restore(ctx, archive.RestoreOptions{
-		Source: archive.Source{Objects: s.objects},
+		Objects: s.objects,
 		OnLoss: func(loss archive.Loss) error {
 			choice = s.weighLoss(loss)
 			if confirmed {

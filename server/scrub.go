@@ -49,9 +49,9 @@ func (w *workerSet) repairerConfig() scrub.RepairerConfig {
 	}
 	files := walk.Tables{EachFile: tables.EachSizedFile, CheckFile: tables.CheckFile}
 	return scrub.RepairerConfig{
-		Cluster: scrub.Cluster{Plane: w.plane, Place: place, Tables: files},
-		Target:  walk.Place{Objects: w.guarded, OwnTables: place.OwnTables},
-		Copy:    w.config.RepairCopy,
+		Plane: w.plane, Place: place, Tables: files,
+		Target: walk.Place{Objects: w.guarded, OwnTables: place.OwnTables},
+		Copy:   w.config.RepairCopy,
 
 		ClusterID:    w.clusterID,
 		FindObject:   w.findObject,

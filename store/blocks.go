@@ -51,7 +51,7 @@ type blockReader struct {
 // newBlockReader returns a reader before the first batch of a block. It starts with a pseudo batch that ends just
 // before the block's base offset.
 func newBlockReader(key, payload []byte) blockReader {
-	r := blockReader{rowReader: rowReader{buf: payload}, key: key}
+	r := blockReader{buf: payload, key: key}
 	r.batch.LastOffset = r.int() - 1
 	return r
 }

@@ -85,7 +85,7 @@ func sampleSwitch(t testing.TB, tx *WriteTx) {
 	require.NoError(t, tx.PutRegistration(k, Registration{Replicas: []int32{3, 1, 300}, ISR: []int32{3, 300}, Leader: 300, LeaderEpoch: 7, PartitionEpoch: 11,
 		ClassicToDisklessStartOffset: 40, ClassicPrefixInRemoteStorage: true, DisklessLeaderEpoch: 6, SealedBy: 3}))
 	require.NoError(t, tx.PutSealProducers(k, []SealProducer{{ProducerID: 1 << 40, Epoch: 2,
-		ProducerEntry: ProducerEntry{BaseSequence: 3, LastSequence: 4, AssignedOffset: 30, BatchMaxTimestamp: -1}}}))
+		BaseSequence: 3, LastSequence: 4, AssignedOffset: 30, BatchMaxTimestamp: -1}}))
 	require.NoError(t, tx.PutBroker(3, Broker{Epoch: tx.NextBrokerEpoch(), IncarnationID: "i-3", Rack: "r1", Endpoints: []string{"a:1", "b:2"}}))
 	require.NoError(t, tx.PutBroker(1, Broker{Epoch: tx.NextBrokerEpoch(), IncarnationID: "i-1", Fenced: true, Walk: Walk{WalkWipe, k}}))
 }

@@ -117,8 +117,8 @@ func decodeSealProducers(key, payload []byte) ([]SealProducer, error) {
 	r := rowReader{buf: payload}
 	all := make([]SealProducer, r.count())
 	for i := range all {
-		all[i] = SealProducer{ProducerID: r.int(), Epoch: int16(r.int()), ProducerEntry: ProducerEntry{
-			BaseSequence: int32(r.int()), LastSequence: int32(r.int()), AssignedOffset: r.int(), BatchMaxTimestamp: r.int()}}
+		all[i] = SealProducer{ProducerID: r.int(), Epoch: int16(r.int()),
+			BaseSequence: int32(r.int()), LastSequence: int32(r.int()), AssignedOffset: r.int(), BatchMaxTimestamp: r.int()}
 	}
 	return all, r.done(bucketSealProducers, key)
 }

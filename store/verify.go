@@ -22,7 +22,7 @@ type verifyResult struct {
 
 // verdict converts the result to the engine's type.
 func (v verifyResult) verdict() engine.Verdict {
-	return engine.Verdict{Head: engine.Head{Index: v.Index, Term: v.Term, Digest: v.Digest.bytes()}, Version: v.Schema, Problem: v.Problem}
+	return engine.Verdict{Index: v.Index, Term: v.Term, Digest: v.Digest.bytes(), Version: v.Schema, Problem: v.Problem}
 }
 
 // verifyFile is the engine's Schema.Verify. It verifies in this process.

@@ -30,7 +30,7 @@ func TestOnlyTheCurrentVersionCanBeDamaged(t *testing.T) {
 	require.NoError(t, err)
 	defer objects.Close()
 	files := Store{Objects: objects, URL: "file:///tables"}
-	stale := &ops.DescribeTableResponse{Error: ops.None, TableInfo: ops.TableInfo{Folder: "orders", Version: 1}}
+	stale := &ops.DescribeTableResponse{Error: ops.None, Folder: "orders", Version: 1}
 	folder := files.folderOf(&stale.TableInfo)
 	stale.Location = folder.URL
 	stale.Metadata = "metadata/" + iceberg.NewOrigin(1, time.Now(), "cluster").String() + ".metadata.json"
@@ -42,8 +42,8 @@ func TestOnlyTheCurrentVersionCanBeDamaged(t *testing.T) {
 	current.Metadata = written.Path
 
 	plane := &describingPlane{table: &current}
-	sweeper := &Sweeper{SweeperConfig: SweeperConfig{Plane: plane, Store: files}}
-	f := &follower{Converter: &Converter{Config: Config{Plane: plane}}, folder: folder}
+	sweeper := &Sweeper{Plane: plane, Store: files}
+	f := &follower{Converter: &Converter{Plane: plane}, folder: folder}
 	damaged, err := sweeper.findDamage(t.Context(), &stale.TableInfo)
 	require.NoError(t, err)
 	require.Empty(t, damaged)

@@ -33,7 +33,7 @@ func (s Store) FirstRows(ctx context.Context, t *ops.TableInfo) (*console.TableR
 	if err != nil {
 		return nil, explainLoad(folder, t, err)
 	}
-	r := firstRows{folder: folder, places: map[int]int{}, TableRows: console.TableRows{Rows: [][]*string{}}}
+	r := firstRows{folder: folder, places: map[int]int{}, Rows: [][]*string{}}
 	r.chooseColumns(table.Schema(), t.Totals.Undecoded > 0)
 	err = folder.EachFile(ctx, table, 0, func(e *iceberg.Entry) error { return r.addFile(ctx, e) })
 	if err != nil && !errors.Is(err, errEnoughRows) {

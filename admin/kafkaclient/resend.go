@@ -270,8 +270,8 @@ func (c *Client) readRecord(ctx context.Context, at Location) (*kgo.Record, erro
 
 // ApplyResend writes the record's key, value and headers with the current time, and completes plan.To.
 func (c *Client) ApplyResend(ctx context.Context, plan *Resend, timeout time.Duration) error {
-	o := ProduceOptions{Topic: plan.To.Topic, Partition: &plan.To.Partition, Timeout: timeout}
-	o.Warn = func(string) {} // its warnings are about the lines of a file
+	o := ProduceOptions{Topic: plan.To.Topic, Partition: &plan.To.Partition, Timeout: timeout,
+		Warn: func(string) {}} // its warnings are about the lines of a file
 	record := &kgo.Record{Key: plan.Record.Key, Value: plan.Record.Value, Headers: plan.Record.Headers}
 	written, err := c.produce(ctx, o, func(_ *Input, send func(int64, *kgo.Record) bool) error {
 		send(noLine, record)

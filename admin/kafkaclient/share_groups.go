@@ -53,7 +53,7 @@ func (c *Client) addShareOffsets(ctx context.Context, groups []*Group) error {
 		rows, starts := described[g.ID].Offsets, kadm.OffsetResponses{}
 		for topic, partitions := range rows {
 			for number, row := range partitions {
-				starts.Add(kadm.OffsetResponse{Offset: kadm.Offset{Topic: topic, Partition: number, At: row.StartOffset}})
+				starts.Add(kadm.OffsetResponse{Topic: topic, Partition: number, At: row.StartOffset})
 			}
 		}
 		g.setPartitions(starts)

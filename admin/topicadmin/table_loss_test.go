@@ -11,7 +11,7 @@ import (
 func TestOnlyAShorterRetentionOfATableIsALoss(t *testing.T) {
 	const key = "table.retention.ms"
 	loss := func(from, to string) string {
-		topic := &ops.DescribeTopicResponse{TopicInfo: ops.TopicInfo{Config: map[string]string{key: from}}}
+		topic := &ops.DescribeTopicResponse{Config: map[string]string{key: from}}
 		return TableLoss(topic, map[string]string{key: to})
 	}
 	require.Contains(t, loss("-1", "7"), "permanently drops its rows from before ")

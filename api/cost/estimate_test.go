@@ -16,8 +16,8 @@ import (
 func threeZones(kind string) *Cluster {
 	bulk, low, far, small := store.TopicID{1}, store.TopicID{2}, store.TopicID{3}, store.TopicID{4}
 	flows := &console.Flows{Ms: 1000, Total: console.Flow{Bucket: 2e6, Log: 1e6 + 1e3, UnknownZone: 1e6},
-		Topics: []console.TopicFlow{{TopicID: bulk, Flow: console.Flow{Bucket: 1e6}}, {TopicID: low, Flow: console.Flow{Log: 1e6}},
-			{TopicID: far, Flow: console.Flow{Bucket: 1e6, UnknownZone: 1e6}}},
+		Topics: []console.TopicFlow{{TopicID: bulk, Bucket: 1e6}, {TopicID: low, Log: 1e6},
+			{TopicID: far, Bucket: 1e6, UnknownZone: 1e6}},
 		Clients: []console.ClientFlow{{ClientID: "shop", Produced: 1e6}}}
 	busy := &console.Usage{Store: kind, Long: console.Counts{Ms: 1000, Put: console.Requests{Count: 4}}, Flows: flows}
 	c := &Cluster{LeaderID: "a", Overview: survey.Overview{MonthBytes: 1e12, BytesPerSecond: 3e6 + 1e3, Topics: []survey.TopicSize{

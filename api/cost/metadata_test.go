@@ -21,9 +21,9 @@ func withManyBatches() *Cluster {
 	}
 	broker := usage(map[string]int64{"a": 10e6, "b": 500e6})
 	broker.Flows = &console.Flows{Ms: 1000, Total: console.Flow{Bucket: 30e6, Batches: 20_000}, Topics: []console.TopicFlow{
-		{TopicID: keyed, Flow: console.Flow{Bucket: 6e6, Batches: 15_000}},
-		{TopicID: logs, Flow: console.Flow{Bucket: 9e6, Batches: 4500}},
-		{TopicID: bulk, Flow: console.Flow{Bucket: 15e6, Batches: 500}},
+		{TopicID: keyed, Bucket: 6e6, Batches: 15_000},
+		{TopicID: logs, Bucket: 9e6, Batches: 4500},
+		{TopicID: bulk, Bucket: 15e6, Batches: 500},
 	}}
 	c := &Cluster{LeaderID: "a", Overview: survey.Overview{Topics: []survey.TopicSize{
 		{TopicID: bulk, TopicName: "bulk"}, {TopicID: logs, TopicName: "logs"}, {TopicID: keyed, TopicName: "keyed"},

@@ -181,7 +181,7 @@ func TestLagOfAShareGroup(t *testing.T) {
 	s.do(&ops.AlterSharePartitionsRequest{GroupID: "g", GroupEpoch: 2, Action: ops.ShareCreate, Partitions: []ops.AlterSharePartition{
 		{TopicID: idOf("a")}, {TopicID: idOf("a"), Partition: 1, StartOffset: -1}}})
 	s.do(&ops.PutSharePartitionsRequest{Partitions: []ops.PutSharePartition{{
-		SharePartition: ops.SharePartition{GroupID: "g", TopicID: idOf("a")}, HolderEpoch: 3, Sequence: 1, StartOffset: 12,
+		GroupID: "g", TopicID: idOf("a"), HolderEpoch: 3, Sequence: 1, StartOffset: 12,
 		Runs: []ops.ShareRun{{FirstOffset: 12, LastOffset: 13, DeliveryCount: 1}, {FirstOffset: 14, LastOffset: 18, Finished: true}},
 	}}})
 	require.Equal(t, []string{"g 5s false"}, lagsOf(s.after(5*time.Second)))

@@ -40,7 +40,7 @@ func (sc *scan) scanTopics() error {
 	err := sc.inTransactions(func(tx *store.ReadTx) error {
 		return tx.Topics(after, func(id store.TopicID, t *store.Topic) (bool, error) {
 			if sum.TopicID != id {
-				sum = topicTotals{TopicSize: TopicSize{TopicID: id, createdAt: t.CreatedAt}}
+				sum = topicTotals{TopicID: id, createdAt: t.CreatedAt}
 			}
 			if err := sc.sumLogs(tx, t, &sum); err != nil || sc.rowsLeft == 0 {
 				return false, err

@@ -51,10 +51,10 @@ func TestQuickBill(t *testing.T) {
 
 func TestBillOfKnownCounts(t *testing.T) {
 	records := recordsIn(100)
-	kafka := billCounts{written: records, logGrowth: 300e6, zoneTraffic: zoneTraffic{clientsAcross: 50e6, brokersAcross: 200e6}}
+	kafka := billCounts{written: records, logGrowth: 300e6, clientsAcross: 50e6, brokersAcross: 200e6}
 	require.InDelta(t, 622+1296, kafka.billAt(10).total(), 1)
 
-	own := billCounts{written: records, counters: counters{produced: 100e6}, phase: phase{took: 10 * time.Second}}
+	own := billCounts{written: records, produced: 100e6, took: 10 * time.Second}
 	own.billed = s3sim.Stats{Puts: 120, PutBytes: 100e6}
 	own.Stats = own.billed
 	require.InDelta(t, 59.6+2.4+155.5, own.billAt(10).total(), 0.1)
@@ -104,7 +104,7 @@ func TestUnmeasuredFiguresMiss(t *testing.T) {
 	require.True(t, atMost(flow{delivery: latencies{time.Millisecond}, missing: 1}.deliveryP99(), 900, "").missed)
 	require.True(t, atMost(ratio(0, 0), 1.25, "").missed)
 	require.True(t, atLeast(math.NaN(), 200, "").missed)
-	inMemory := flow{phase: phase{used: make([]procstat.Usage, 3)}, produce: latencies{time.Millisecond}}
+	inMemory := flow{used: make([]procstat.Usage, 3), produce: latencies{time.Millisecond}}
 	require.True(t, atMost(inMemory.diskAmplification(), 1.5, "").missed)
 	inMemory.used[1].Written, inMemory.used[2].Written = 2*recordBytes, recordBytes
 	require.InDelta(t, 2, inMemory.diskAmplification(), 1e-9, "the highest node counts")

@@ -11,12 +11,12 @@ import (
 
 func TestHourlyCostPricesOnlyTheInterval(t *testing.T) {
 	before := billCounts{
-		phase:       phase{took: time.Hour, billed: s3sim.Stats{Puts: 40_000, Gets: 100_000}},
-		zoneTraffic: zoneTraffic{brokersAcross: 1e9},
+		took: time.Hour, billed: s3sim.Stats{Puts: 40_000, Gets: 100_000},
+		brokersAcross: 1e9,
 	}
 	after := billCounts{
-		phase:       phase{took: 90 * time.Minute, billed: s3sim.Stats{Puts: 49_000, Lists: 1000, Gets: 150_000}},
-		zoneTraffic: zoneTraffic{brokersAcross: 2e9, clientsAcross: 9e9},
+		took: 90 * time.Minute, billed: s3sim.Stats{Puts: 49_000, Lists: 1000, Gets: 150_000},
+		brokersAcross: 2e9, clientsAcross: 9e9,
 	}
 	hour := hourlyCost(before, after)
 	require.InDelta(t, 0.10+0.04, hour.requests, 1e-9, "20,000 PUTs and 100,000 GETs")

@@ -41,9 +41,9 @@ func (p *peer) estimateCost(ctx context.Context) (estimate cost.Estimate, _ erro
 // `cpnode cost` projects the mean rates of the last 15 minutes, which on a new cluster include the idle start and the warm-up. Only counts
 // of the same period show whether the estimate is correct.
 func (m *matrixRun) countSinceStart(ctx context.Context, beforeReset s3sim.Stats) (billCounts, error) {
-	c := billCounts{valueBytes: m.row.valueBytes}
-	c.took = time.Since(m.startedAt)
-	c.billed = sumRequests(beforeReset, m.bucket.Stats())
+	c := billCounts{valueBytes: m.row.valueBytes,
+		took:   time.Since(m.startedAt),
+		billed: sumRequests(beforeReset, m.bucket.Stats())}
 	open := sockets{}
 	trafficErr := open.sample(ctx, m.pids)
 	c.zoneTraffic = open.since(sockets{})

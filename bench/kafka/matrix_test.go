@@ -54,7 +54,7 @@ func TestMatrixOptions(t *testing.T) {
 
 // quarterOfTheLoad returns 10 s of 2.5 MB/s in records of 200 bytes, with 12 PUTs and 0.5 MB of cross-zone traffic per second.
 func quarterOfTheLoad(recordsPerBatch float64) matrixResult {
-	steady := billCounts{written: 125_000, valueBytes: 200, counters: counters{produced: 25e6}}
+	steady := billCounts{written: 125_000, valueBytes: 200, produced: 25e6}
 	steady.brokersAcross = 5e6
 	steady.took = 10 * time.Second
 	steady.billed = s3sim.Stats{Puts: 120, PutBytes: 25e6}

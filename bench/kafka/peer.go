@@ -61,8 +61,8 @@ func (p *peer) onClose(cleanup func()) { p.cleanups = append(p.cleanups, cleanup
 
 // close ends the peer's clients, brokers and bucket.
 func (p *peer) close() {
-	for i := len(p.cleanups) - 1; i >= 0; i-- {
-		p.cleanups[i]()
+	for _, v := range slices.Backward(p.cleanups) {
+		v()
 	}
 	p.cleanups = nil
 }

@@ -141,7 +141,7 @@ func TestFilesDrawDistinctPartitionsThatNeverTouch(t *testing.T) {
 func TestReportSaysWhatWasMissed(t *testing.T) {
 	t.Parallel()
 	r := Report{Lines: make([]Line, 0, 2)}
-	r.Lines = append(r.Lines, Line{Work: "find", Setup: "10 x 10", Unit: "fetches/s", Figures: Figures{Rate: 50, P50: 900}})
+	r.Lines = append(r.Lines, Line{Work: "find", Setup: "10 x 10", Unit: "fetches/s", Rate: 50, P50: 900})
 	l := &r.Lines[0]
 	l.against("bare", Figures{Rate: 100, P50: 300}).atMost("p50 at most 2.5x", l.Floor.P50Ratio, 2.5)
 	l.atLeast("half the rate", l.Floor.RateRatio, 0.5)

@@ -50,11 +50,12 @@ func (r *Report) widths() []int {
 }
 
 func writeRow(b *strings.Builder, widths []int, cells []string) {
-	row := fmt.Sprintf("  %-*s", widths[0], cells[0])
+	var row strings.Builder
+	row.WriteString(fmt.Sprintf("  %-*s", widths[0], cells[0]))
 	for i, cell := range cells[1:] {
-		row += fmt.Sprintf("  %*s", widths[i+1], cell)
+		row.WriteString(fmt.Sprintf("  %*s", widths[i+1], cell))
 	}
-	b.WriteString(strings.TrimRight(row, " ") + "\n")
+	b.WriteString(strings.TrimRight(row.String(), " ") + "\n")
 }
 
 // WriteMarkdown prints the report as Markdown.

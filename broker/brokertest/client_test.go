@@ -178,7 +178,7 @@ func TestLogAppendTime(t *testing.T) {
 	c := client(t, bootstrap, kgo.DefaultProduceTopic("orders"))
 	ctx := within(t, 30*time.Second)
 	_, err := kadm.NewClient(c).CreateTopic(ctx, 1, -1,
-		map[string]*string{"message.timestamp.type": kmsg.StringPtr("LogAppendTime")}, "orders")
+		map[string]*string{"message.timestamp.type": new("LogAppendTime")}, "orders")
 	require.NoError(t, err)
 	before := time.Now().Truncate(time.Millisecond)
 	require.NoError(t, c.ProduceSync(ctx, &kgo.Record{Value: []byte("v"), Timestamp: time.UnixMilli(5)}).FirstErr())

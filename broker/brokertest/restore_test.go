@@ -93,7 +93,7 @@ func (r *restorable) point() archive.RestoreOptions {
 	response, err := r.Plane().RunWorker(r.t.Context(), &api.RunWorkerRequest{Worker: "archiver"})
 	require.NoError(r.t, err)
 	require.Equal(r.t, ops.None, response.Error, response.Message)
-	return archive.RestoreOptions{Source: archive.Source{ToIndex: meta.AppliedIndex}}
+	return archive.RestoreOptions{ToIndex: meta.AppliedIndex}
 }
 
 // restore replaces the node, and returns the new leader epoch.

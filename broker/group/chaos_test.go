@@ -212,7 +212,7 @@ func (m *chaosMember) given(ctx context.Context, generation int32, text string) 
 	if !strings.HasPrefix(by, fmt.Sprint(generation, " by ")) {
 		m.t.Errorf("%s is given %q in generation %d", m.name, text, generation)
 	}
-	for _, p := range strings.Fields(list) {
+	for p := range strings.FieldsSeq(list) {
 		key := fmt.Sprint(generation, "/", p)
 		if owner, ok := m.owners[key]; ok && owner != m.name {
 			m.t.Errorf("%s is given to %s and to %s", key, owner, m.name)

@@ -206,7 +206,7 @@ func TestProtocols(t *testing.T) {
 	r.ProtocolType = "connect"
 	require.Equal(t, kerr.InconsistentGroupProtocol.Code, h.Join(t.Context(), Client{}, r).ErrorCode)
 	s := a.syncRequest()
-	s.Protocol = kmsg.StringPtr("range")
+	s.Protocol = new("range")
 	require.Equal(t, kerr.InconsistentGroupProtocol.Code, h.Sync(t.Context(), s).ErrorCode)
 }
 

@@ -161,7 +161,7 @@ func receive[R any](t *testing.T, from <-chan R) R {
 func (c *consumer) syncRequest() *kmsg.SyncGroupRequest {
 	r := kmsg.NewPtrSyncGroupRequest()
 	r.Version, r.Group, r.MemberID, r.InstanceID, r.Generation = 5, "g", c.id, c.instance, c.generation
-	r.ProtocolType, r.Protocol = kmsg.StringPtr("consumer"), nil
+	r.ProtocolType, r.Protocol = new("consumer"), nil
 	if c.leads {
 		for _, m := range c.members {
 			r.GroupAssignment = append(r.GroupAssignment,

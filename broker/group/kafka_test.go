@@ -57,7 +57,7 @@ var scenes = []struct {
 		a.commit("x", 3, 5)
 		a.say(a.commitRequest("", -1, 1, func(r *kmsg.OffsetCommitRequest) { r.Topics[0].Topic = "missing" }))
 		a.say(a.commitRequest("", -1, 1, func(r *kmsg.OffsetCommitRequest) {
-			r.Topics[0].Partitions[0].Metadata = kmsg.StringPtr(strings.Repeat("m", 4097))
+			r.Topics[0].Partitions[0].Metadata = new(strings.Repeat("m", 4097))
 		}))
 		a.describe(6)
 		a.deleteOffsets("t")
@@ -145,7 +145,7 @@ var scenes = []struct {
 		r := kmsg.NewPtrLeaveGroupRequest()
 		r.Version, r.Group = 5, a.group
 		r.Members = []kmsg.LeaveGroupRequestMember{
-			{MemberID: one, InstanceID: kmsg.StringPtr("i1")}, {InstanceID: kmsg.StringPtr("i2")}, {InstanceID: kmsg.StringPtr("i1")},
+			{MemberID: one, InstanceID: new("i1")}, {InstanceID: new("i2")}, {InstanceID: new("i1")},
 		}
 		a.say(r)
 		a.describe(6)
@@ -164,7 +164,7 @@ var scenes = []struct {
 		a.say(a.joinRequest("", 9, func(r *kmsg.JoinGroupRequest) { r.ProtocolType = "" }))
 		a.say(a.joinRequest("", 9, func(r *kmsg.JoinGroupRequest) { r.Group = "" }))
 		a.say(a.joinRequest("", 9, func(r *kmsg.JoinGroupRequest) { r.SessionTimeoutMillis = 1 }))
-		a.say(a.joinRequest("x", 9, func(r *kmsg.JoinGroupRequest) { r.InstanceID = kmsg.StringPtr("i1") }))
+		a.say(a.joinRequest("x", 9, func(r *kmsg.JoinGroupRequest) { r.InstanceID = new("i1") }))
 		a.say(a.joinRequest("", 5, nil))
 		a.say(a.joinRequest("", 7, nil))
 	}},

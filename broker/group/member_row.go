@@ -194,18 +194,16 @@ func decodeRow(id string, data []byte) (memberRow, error) {
 		Epoch:         s.Epoch,
 		PreviousEpoch: s.PreviousEpoch,
 		Away:          s.Away,
-		profile: profile{
-			ID:        id,
-			Instance:  s.Instance,
-			Rack:      s.Rack,
-			Client:    Client{s.ClientID, s.ClientHost},
-			Rebalance: millis(s.RebalanceMs),
-			Topics:    s.Topics,
-			Regex:     s.Regex,
-			Assignor:  s.Assignor,
-			Viewer:    Viewer{s.ViewerKind, s.ViewerName, s.ViewerHost, s.ViewerGroups},
-			Streams:   s.Streams,
-		},
+		ID:            id,
+		Instance:      s.Instance,
+		Rack:          s.Rack,
+		Client:        Client{s.ClientID, s.ClientHost},
+		Rebalance:     millis(s.RebalanceMs),
+		Topics:        s.Topics,
+		Regex:         s.Regex,
+		Assignor:      s.Assignor,
+		Viewer:        Viewer{s.ViewerKind, s.ViewerName, s.ViewerHost, s.ViewerGroups},
+		Streams:       s.Streams,
 	}
 	r.Silent = millis(s.SilentMs)
 	r.SilentAtMs = s.SilentAtMs

@@ -138,7 +138,7 @@ func testAddedPartitionsStartAtZero(t *testing.T, w *world) {
 	require.Equal(t, []int64{-1, -1, -1, -1}, w.starts())
 	_, err := w.ClaimSharePartitions(t.Context(), &ops.ClaimSharePartitionsRequest{
 		BrokerID: w.current().brokerID, BrokerEpoch: w.current().brokerEpoch,
-		Partitions: []ops.ClaimSharePartition{{SharePartition: ops.SharePartition{GroupID: w.id, TopicID: w.topics["t"]}, StartOffset: 7}},
+		Partitions: []ops.ClaimSharePartition{{GroupID: w.id, TopicID: w.topics["t"], StartOffset: 7}},
 	})
 	require.NoError(t, err)
 	w.topic("t", 5)

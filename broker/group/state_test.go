@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
-	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // golden is version 1 of a stored state. Every release must read this state.
@@ -22,7 +21,7 @@ func goldenState() *storedGroup {
 		Protocol:    "range",
 		Leader:      "c-1",
 		Members: []storedMember{
-			{ID: "c-1", Instance: kmsg.StringPtr("i"), ClientID: "c", ClientHost: "/127.0.0.1", SessionMs: 45000, RebalanceMs: 300000,
+			{ID: "c-1", Instance: new("i"), ClientID: "c", ClientHost: "/127.0.0.1", SessionMs: 45000, RebalanceMs: 300000,
 				Protocols: []protocol{{"range", []byte{0, 1}}, {"sticky", []byte{}}}, Assignment: []byte{2}},
 			{ID: "c-2", Protocols: []protocol{{"range", []byte{3}}}},
 		},

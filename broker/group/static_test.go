@@ -65,7 +65,7 @@ func TestStaticMemberAway(t *testing.T) {
 	require.Len(t, a.members, 2)
 	r := kmsg.NewPtrLeaveGroupRequest()
 	r.Version, r.Group = 3, "g"
-	r.Members = []kmsg.LeaveGroupRequestMember{{InstanceID: kmsg.StringPtr("b")}, {InstanceID: kmsg.StringPtr("c")}}
+	r.Members = []kmsg.LeaveGroupRequestMember{{InstanceID: new("b")}, {InstanceID: new("c")}}
 	left := h.LeaveGroup(t.Context(), r)
 	require.Zero(t, left.Members[0].ErrorCode, "an administrator names the instance alone")
 	require.Equal(t, kerr.UnknownMemberID.Code, left.Members[1].ErrorCode)

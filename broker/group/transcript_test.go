@@ -148,8 +148,8 @@ func (a *transcript) syncRequest(id string, generation int32, assigned ...string
 	r.Group = a.group
 	r.MemberID = id
 	r.Generation = generation
-	r.ProtocolType = kmsg.StringPtr("consumer")
-	r.Protocol = kmsg.StringPtr("range")
+	r.ProtocolType = new("consumer")
+	r.Protocol = new("range")
 	for i, m := range assigned {
 		r.GroupAssignment = append(r.GroupAssignment,
 			kmsg.SyncGroupRequestGroupAssignment{MemberID: m, MemberAssignment: fmt.Append(nil, "part ", i)})

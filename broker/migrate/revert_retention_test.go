@@ -10,7 +10,7 @@ import (
 func TestStricterConfigs(t *testing.T) {
 	parse := func(text string) map[string]string {
 		config := map[string]string{}
-		for _, pair := range strings.Fields(text) {
+		for pair := range strings.FieldsSeq(text) {
 			key, value, _ := strings.Cut(pair, "=")
 			config[key] = value
 		}

@@ -31,7 +31,7 @@ func TestHelpIsShortAndHasExamples(t *testing.T) {
 		if !c.HasSubCommands() {
 			require.Contains(t, help, "Examples:", "%v", path)
 		}
-		for _, name := range strings.Fields(c.Annotations[cli.CommonFlagsAnnotation]) {
+		for name := range strings.FieldsSeq(c.Annotations[cli.CommonFlagsAnnotation]) {
 			require.Contains(t, help, " --"+name+" ", "%v", path)
 		}
 	})

@@ -162,7 +162,7 @@ func (missingPlane) ListTables(context.Context, *ops.ListTablesRequest, ...api.O
 
 func (missingPlane) DescribeTable(context.Context, *ops.DescribeTableRequest, ...api.Option) (*ops.DescribeTableResponse, error) {
 	missed := store.TableMissed{Rows: 7, Fields: []store.TableMissedField{{Name: "price"}, {}}}
-	return &ops.DescribeTableResponse{TableInfo: ops.TableInfo{Name: "carts", Missed: missed}}, nil
+	return &ops.DescribeTableResponse{Name: "carts", Missed: missed}, nil
 }
 
 // addMissedRows adds a gauge that a leader would export only after 15 seconds.

@@ -54,8 +54,8 @@ func TestRecoverSaysThatANodeWasRemoved(t *testing.T) {
 	var out strings.Builder
 	recovery.PrintCandidates(&output.Printer{Out: &out},
 		[]recovery.Candidate{
-			{Dir: "a", RecoverReport: raftnode.RecoverReport{LastIndex: 9}},
-			{Dir: "b", RecoverReport: raftnode.RecoverReport{LastIndex: 5, Removed: true}},
+			{Dir: "a", LastIndex: 9},
+			{Dir: "b", LastIndex: 5, Removed: true},
 		})
 	require.Contains(t, out.String(), "b was removed from its cluster")
 	require.NotContains(t, out.String(), "a was removed")
@@ -81,7 +81,7 @@ func TestRecoverSaysToCompareTheOthers(t *testing.T) {
 func TestFurthestIsWhomAnElectionWouldPrefer(t *testing.T) {
 	t.Parallel()
 	at := func(dir string, term, index uint64) recovery.Candidate {
-		return recovery.Candidate{Dir: dir, RecoverReport: raftnode.RecoverReport{LastTerm: term, LastIndex: index}}
+		return recovery.Candidate{Dir: dir, LastTerm: term, LastIndex: index}
 	}
 	require.Equal(t, "b", recovery.Furthest([]recovery.Candidate{at("a", 3, 90), at("b", 4, 10), at("c", 4, 9)}).Dir)
 	require.Equal(t, "a", recovery.Furthest([]recovery.Candidate{at("a", 4, 11), at("b", 4, 10), at("c", 2, 99)}).Dir)

@@ -69,12 +69,13 @@ func parse(table []Workload, args []string) (o Options, plans []plan, dir string
 }
 
 func faultsUsage(table []Workload) string {
-	usage := "all, quick, or a list; by default a workload's own faults and some shared ones\nshared: " +
-		strings.Join(nemesis.Names(), ", ")
+	var usage strings.Builder
+	usage.WriteString("all, quick, or a list; by default a workload's own faults and some shared ones\nshared: " +
+		strings.Join(nemesis.Names(), ", "))
 	for _, w := range table {
 		if len(w.Faults) > 0 {
-			usage += "\n" + w.Name + ": " + strings.Join(names(w.Faults), ", ")
+			usage.WriteString("\n" + w.Name + ": " + strings.Join(names(w.Faults), ", "))
 		}
 	}
-	return usage
+	return usage.String()
 }

@@ -12,7 +12,7 @@ import (
 
 // Limits are what the members expect of their brokers.
 var Limits = group.ShareLimits{
-	Timing:       group.Timing{SessionTimeout: 4 * time.Second, HeartbeatInterval: 300 * time.Millisecond},
+	SessionTimeout: 4 * time.Second, HeartbeatInterval: 300 * time.Millisecond,
 	LockDuration: lockDuration, DeliveryLimit: deliveryLimit, MaxLocks: maxLocks,
 }
 

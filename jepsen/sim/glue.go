@@ -123,7 +123,7 @@ func (g *glueLoad) drill(ctx context.Context) {
 	objects := g.bucket.NewPath().NewClient(nil)
 	within(ctx, settleWithin, "the archive cannot be restored for a drill", func() {
 		must.Do(os.RemoveAll(dir))
-		_, _, err := archive.Restore(ctx, archive.RestoreOptions{Source: archive.Source{Objects: objects}, ReadOnly: true}, dir, self)
+		_, _, err := archive.Restore(ctx, archive.RestoreOptions{Objects: objects, ReadOnly: true}, dir, self)
 		must.Do(err)
 	})
 	host := g.network.Start(drillIP)

@@ -33,8 +33,8 @@ func (c *cluster) disturb(ctx context.Context, clock *history.Recorder) (done []
 			if sleep.For(ctx, f.At-time.Since(began)) != nil {
 				return
 			}
-			d := disturbance{Fault: f}
-			d.Begin = time.Duration(clock.Now())
+			d := disturbance{Fault: f,
+				Begin: time.Duration(clock.Now())}
 			if f.Kind.isOfBucket() {
 				d.victims = names(n.bucketVictims(f))
 			}

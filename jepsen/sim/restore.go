@@ -78,7 +78,7 @@ func (l *mixedLoad) restoreByCommand(ctx context.Context, bucket *simbucket.Buck
 	newest := ranges[len(ranges)-1]
 	// The oldest entries may leave the window while the restore runs.
 	from := max(mark, (newest.First+newest.Last)/2)
-	options := archive.RestoreOptions{Source: archive.Source{Objects: bucket.NewPath().NewClient(nil)}}
+	options := archive.RestoreOptions{Objects: bucket.NewPath().NewClient(nil)}
 	options.ToIndex = from + random.Uint64N(newest.Last-from+1)
 	options.OnLoss = func(loss archive.Loss) error {
 		l.fail("a restore lacks objects: %+v", loss)

@@ -36,12 +36,12 @@ func seconds(begin, end time.Duration) verify.Span {
 
 func TestEpisodesJoinOnlyFaultsWithoutTimeToRecover(t *testing.T) {
 	all := episodes([]disturbance{
-		{Fault: Fault{Kind: Stop}, Span: seconds(0, 8)},
-		{Fault: Fault{Kind: BucketFails, Node: All}, Span: seconds(10, 40)},
-		{Fault: Fault{Kind: Power}, Span: seconds(50, 51)},
-		{Fault: Fault{Kind: Stop}, Span: seconds(60, 68)},
-		{Fault: Fault{Kind: BucketSlow}, Span: seconds(100, 110)},
-		{Fault: Fault{Kind: Transfer}, Span: seconds(105, 106)},
+		{Kind: Stop, Span: seconds(0, 8)},
+		{Kind: BucketFails, Node: All, Span: seconds(10, 40)},
+		{Kind: Power, Span: seconds(50, 51)},
+		{Kind: Stop, Span: seconds(60, 68)},
+		{Kind: BucketSlow, Span: seconds(100, 110)},
+		{Kind: Transfer, Span: seconds(105, 106)},
 	})
 	outage := verify.Expectation{Outage: true}
 	require.Equal(t, []verify.Episode{

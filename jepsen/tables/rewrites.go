@@ -52,13 +52,14 @@ func valueOf(r tablerows.Row) string {
 	if r["text"] == nil {
 		return ""
 	}
-	value := fmt.Sprintf(`{"text":%q`, r["text"])
+	var value strings.Builder
+	value.WriteString(fmt.Sprintf(`{"text":%q`, r["text"]))
 	for column, number := range r {
 		if name := numberColumn.FindStringSubmatch(column); name != nil && number != nil {
-			value += fmt.Sprintf(`,%q:%v`, name[1], number)
+			value.WriteString(fmt.Sprintf(`,%q:%v`, name[1], number))
 		}
 	}
-	return value + "}"
+	return value.String() + "}"
 }
 
 // askForRewrite splits a column, and asks for it to be joined again.

@@ -22,7 +22,7 @@ type Load struct{ round *round }
 
 // StartLoad creates the topics, and starts the clients. The copiers log their errors in logDir.
 func StartLoad(ctx context.Context, brokers []kafka.Broker, dial kafka.Dial, logDir string) *Load {
-	t := &running{site: site{brokers: brokers, dial: dial, logDir: logDir}, rest: loadRest}
+	t := &running{brokers: brokers, dial: dial, logDir: logDir, rest: loadRest}
 	for _, b := range brokers {
 		t.bootstrap = append(t.bootstrap, b.Addr)
 	}

@@ -39,7 +39,7 @@ func (r *recorder) committed(txn string, at int64) {
 
 // fenced records that the producer of an id lost its epoch between begin and now.
 func (r *recorder) fenced(id string, begin int64) {
-	fence := verify.Fence{ID: id, Span: verify.Span{Begin: begin, End: now()}}
+	fence := verify.Fence{ID: id, Begin: begin, End: now()}
 	r.record(func(h *verify.History) { h.Fences = append(h.Fences, fence) })
 }
 

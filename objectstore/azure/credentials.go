@@ -29,9 +29,8 @@ var entraID = func() (azcore.TokenCredential, error) { return azidentity.NewDefa
 // connect prefers the configuration to the variables of the Azure CLI, and both to Microsoft Entra ID, for which it uses tokens.
 func connect(config *objectstore.Config, transport http.RoundTripper, tokens *entraTokens) (*container.Client, error) {
 	c := &config.S3
-	options := &container.ClientOptions{ClientOptions: azcore.ClientOptions{
-		Transport: &http.Client{Transport: transport}, Retry: retries, PerCallPolicies: []policy.Policy{startFrom{}},
-	}}
+	options := &container.ClientOptions{
+		Transport: &http.Client{Transport: transport}, Retry: retries, PerCallPolicies: []policy.Policy{startFrom{}}}
 	if text := textfile.Getenv("AZURE_STORAGE_CONNECTION_STRING"); text != "" && c.AccessKey == "" && c.SecretKey == "" && c.Endpoint == "" {
 		client, err := container.NewClientFromConnectionString(text, c.Bucket, options)
 		return client, credentialError(objectstore.CauseBadCredentials, "AZURE_STORAGE_CONNECTION_STRING", err)

@@ -39,7 +39,7 @@ func (nw *Network) DialAny(ctx context.Context, id raft.ServerID, addrs []string
 	results := make(chan result)
 	for i, addr := range addrs {
 		go func() {
-			r := result{Dialed: Dialed{Addr: addr}}
+			r := result{Addr: addr}
 			if r.err = sleep.For(ctx, time.Duration(i)*dialStagger); r.err == nil {
 				r.Conn, _, r.err = nw.Dial(ctx, addr, kind, id)
 			}

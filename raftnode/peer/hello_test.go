@@ -11,7 +11,7 @@ import (
 func TestCheckAnswer(t *testing.T) {
 	t.Parallel()
 	wanted := Party{Cluster: ClusterID{1}, NodeID: "n2", Instance: InstanceID{2}}
-	mine := &Hello{Party: Party{Cluster: ClusterID{1}, NodeID: "n1"}, Want: wanted.ServerID()}
+	mine := &Hello{Cluster: ClusterID{1}, NodeID: "n1", Want: wanted.ServerID()}
 	require.NoError(t, checkHelloResponse(KindRaft, mine, &helloResponse{Party: wanted, Verdict: Accepted}))
 	for _, change := range []func(*helloResponse){
 		func(a *helloResponse) { a.Instance[0]++ },

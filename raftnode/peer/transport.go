@@ -120,7 +120,7 @@ func (t *Transport) IsMute() bool { return t.layer.isMute() }
 // Stand makes the local raft start an election at once, by delivering the TimeoutNow RPC of a leadership transfer.
 func (t *Transport) Stand() {
 	rpc := raft.RPC{
-		Command:  &raft.TimeoutNowRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}},
+		Command:  &raft.TimeoutNowRequest{ProtocolVersion: raft.ProtocolVersionMax},
 		RespChan: make(chan raft.RPCResponse, 1),
 	}
 	t.deliver(rpc)
@@ -128,7 +128,7 @@ func (t *Transport) Stand() {
 
 // HaveStand sends a TimeoutNow RPC to another node, which makes it start an election at once.
 func (t *Transport) HaveStand(id raft.ServerID) error {
-	now := &raft.TimeoutNowRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}}
+	now := &raft.TimeoutNowRequest{ProtocolVersion: raft.ProtocolVersionMax}
 	return t.TimeoutNow(id, "", now, &raft.TimeoutNowResponse{})
 }
 

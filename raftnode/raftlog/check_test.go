@@ -34,7 +34,7 @@ func variedLog(t *testing.T, kind string) string {
 	require.NoError(t, s.SetUint64(keyCurrentTerm, 5))
 	require.NoError(t, s.SetUint64(keyLastVoteTerm, 4))
 	require.NoError(t, s.Set([]byte(keyLastVoteCand), []byte("127.0.0.1:7400")))
-	for i := uint64(0); i < 20; i++ {
+	for i := range uint64(20) {
 		require.NoError(t, s.StoreLogs(testEntries(10*i+1, 10*i+10, 2+i/10)))
 	}
 	require.NoError(t, s.DeleteRange(191, 200))

@@ -45,10 +45,10 @@ func recordLife(t fataler, pinned bool) []event {
 	for _, name := range []string{"state.db", "state.sync"} {
 		data, err := os.ReadFile(filepath.Join(dir, name))
 		require.NoError(t, err)
-		events = append(events, event{Change: store.Change{Op: store.OpCreate, Path: name}},
-			event{Change: store.Change{Op: store.OpWrite, Path: name, Data: data}}, event{Change: store.Change{Op: store.OpSync, Path: name}})
+		events = append(events, event{Op: store.OpCreate, Path: name},
+			event{Op: store.OpWrite, Path: name, Data: data}, event{Op: store.OpSync, Path: name})
 	}
-	events = append(events, event{Change: store.Change{Op: store.OpSyncDir}})
+	events = append(events, event{Op: store.OpSyncDir})
 	l.options = bootOptions("first")
 	l.options.Watch = crashdisk.Watch(func(c store.Change) error {
 		c.Data = bytes.Clone(c.Data)

@@ -59,7 +59,7 @@ func decodeMetadata(name string, b []byte) (Segment, error) {
 	if err := json.Unmarshal(b, &m); err != nil {
 		return Segment{}, fmt.Errorf("%s: %w: %w", name, ErrDamaged, err)
 	}
-	s := Segment{Segment: switchover.Segment{Base: m.Base, End: m.End, Bytes: m.Bytes}, index: m.Index}
+	s := Segment{Base: m.Base, End: m.End, Bytes: m.Bytes, index: m.Index}
 	for _, e := range m.Epochs {
 		s.Epochs = append(s.Epochs, switchover.EpochStart{Epoch: int32(e[0]), Start: e[1]})
 	}

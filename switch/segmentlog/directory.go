@@ -49,10 +49,10 @@ func (l *Log) openSegment(s *segment) (*SegmentFile, error) {
 		return nil, storageError("open", l.path(segmentName(s.base)), err)
 	}
 	return &SegmentFile{
-		Reader:  f,
-		Segment: switchover.Segment{Base: s.base, End: s.next, Bytes: s.size},
-		Epochs:  l.epochs.within(s.base, s.next),
-		file:    f,
+		Reader: f,
+		Base:   s.base, End: s.next, Bytes: s.size,
+		Epochs: l.epochs.within(s.base, s.next),
+		file:   f,
 	}, nil
 }
 

@@ -139,11 +139,10 @@ func Run(ctx context.Context, c Config) (Report, error) {
 	if c.SourceTables != nil {
 		c.SourceTables = named(c.SourceTables, "table.store.url")
 	}
-	m := &mirror{spareGets: spareGets, sides: sides{
+	m := &mirror{spareGets: spareGets,
 		Config: c, source: layout.Bucket{Objects: c.Source}, target: layout.Bucket{Objects: c.Target}, dir: dir,
 		tables:  walk.Tables{EachFile: c.TableFiles, CheckFile: c.CheckTableFile},
-		metrics: newMetrics(c.Registerer), checksums: newChecksums(), mirrored: map[layout.Owner]bool{},
-	}}
+		metrics: newMetrics(c.Registerer), checksums: newChecksums(), mirrored: map[layout.Owner]bool{}}
 	defer func() { m.dir.remove() }()
 	defer m.forget()
 	err = m.run(ctx)

@@ -115,7 +115,7 @@ func (r *Reader) listOffsets(ctx context.Context, lookups []*Lookup, level isola
 			continue
 		}
 		listed := &response.Responses[i]
-		s := &search{cursor: cursor{log: l.Log, offset: listed.Offset}, Lookup: l, listed: listed.Offset, limit: math.MaxInt64}
+		s := &search{log: l.Log, offset: listed.Offset, Lookup: l, listed: listed.Offset, limit: math.MaxInt64}
 		s.claimed = listed.Timestamp
 		s.keptFrom = listed.Offset
 		if listed.Offset < 0 {

@@ -84,7 +84,7 @@ func (r *Reader) skipAhead(ctx context.Context, searches []*search) {
 		if s.offset < s.listed {
 			s.offset = s.listed
 		} else if s.offset < s.highWatermark {
-			probes = append(probes, &probe{cursor: cursor{log: s.log, offset: s.offset}, search: s,
+			probes = append(probes, &probe{log: s.log, offset: s.offset, search: s,
 				low: s.offset, high: s.highWatermark, reached: func(r row) bool { return s.claims(r) || r.mayBeEmpty() }})
 		}
 	}
@@ -109,7 +109,7 @@ func newProbe(s *search) *probe {
 	if s.listed < 0 {
 		s.listed = math.MaxInt64 // until the first response says where the log ends
 	}
-	return &probe{cursor: cursor{log: s.log, offset: s.listed - 1}, search: s, high: s.listed,
+	return &probe{log: s.log, offset: s.listed - 1, search: s, high: s.listed,
 		reached: func(r row) bool { return r.LogAppendTimestamp >= s.Time }}
 }
 

@@ -22,7 +22,7 @@ func TestResponseIsEncodedAsKmsgWould(t *testing.T) {
 			batches: []placedBatch{{large, 7, -1}, {small, 8, 1234}, {large, 9, 1235}},
 			size:    2*len(large) + len(small),
 		},
-		{topic: topics[0], index: 1, cursor: cursor{code: 1, highWatermark: 9, logStart: 2, transactions: transactions{lastStable: 5}}},
+		{topic: topics[0], index: 1, code: 1, highWatermark: 9, logStart: 2, lastStable: 5},
 		{topic: topics[1], index: 0, batches: []placedBatch{{small, 100, -1}}, size: len(small)},
 	}
 	want := kmsg.NewFetchResponse()

@@ -32,7 +32,7 @@ var (
 
 // Measure walks the body of a request of the kind and version of r.
 func Measure(r kmsg.Request, body []byte) (Size, error) {
-	w := walker{Reader: kbin.Reader{Src: body}, flexible: r.IsFlexible()}
+	w := walker{Src: body, flexible: r.IsFlexible()}
 	w.walk(layoutOf(r))
 	if w.err == nil && !w.Ok() {
 		w.err = ErrTruncated

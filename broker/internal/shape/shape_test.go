@@ -14,7 +14,7 @@ import (
 // walksExactly checks that the walk ends where the request does.
 func walksExactly(t require.TestingT, r kmsg.Request) {
 	body := r.AppendTo(nil)
-	w := walker{Reader: kbin.Reader{Src: body}, flexible: r.IsFlexible()}
+	w := walker{Src: body, flexible: r.IsFlexible()}
 	w.walk(layoutOf(r))
 	require.True(t, w.ok(), "%T v%d", r, r.GetVersion())
 	require.Empty(t, w.Src, "%T v%d", r, r.GetVersion())

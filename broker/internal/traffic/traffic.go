@@ -144,7 +144,7 @@ func (m *Meter) add(c Client, topic store.TopicID, flow console.Flow, clientByte
 func (m *Meter) newRow(c Client) *clientRow {
 	id := label(c.ID, maxClientID)
 	zone := label(c.Zone, maxZone)
-	return &clientRow{ClientFlow: console.ClientFlow{ClientID: id, Zone: zone},
+	return &clientRow{ClientID: id, Zone: zone,
 		produced: m.series.WithLabelValues(id, zone, "Produce"), fetched: m.series.WithLabelValues(id, zone, "Fetch")}
 }
 

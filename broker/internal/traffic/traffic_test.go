@@ -54,5 +54,5 @@ func TestReportListsATopicForItsBatches(t *testing.T) {
 	for range 100 {
 		m.Produced(Client{}, store.TopicID{2}, 100, 100, 0)
 	}
-	require.Equal(t, console.TopicFlow{TopicID: store.TopicID{2}, Flow: console.Flow{Bucket: 10_000, Batches: 100}}, m.Report().Topics[0])
+	require.Equal(t, console.TopicFlow{TopicID: store.TopicID{2}, Bucket: 10_000, Batches: 100}, m.Report().Topics[0])
 }

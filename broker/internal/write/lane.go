@@ -122,7 +122,7 @@ func (w *Writer) storeObject(o *buffer, place *upload, previousDone <-chan struc
 	}
 	w.update(o.dropRemoved) // release memory now: the previous object may wait for the object store for minutes
 	<-previousDone
-	return outcome{file: file{buffer: o}, err: errNotUploaded}
+	return outcome{buffer: o, err: errNotUploaded}
 }
 
 // uploadInTurn uploads an object, and then waits until the lane's previous object and any predecessors on other paths have their results.

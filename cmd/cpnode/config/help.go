@@ -69,7 +69,7 @@ func defaultOf(f *pflag.Flag) string {
 // wrap writes text behind begin, in lines that fit into the columns. Those that follow begin with indent.
 func wrap(b *strings.Builder, begin, indent, text string, columns int) {
 	line := begin
-	for _, word := range strings.Fields(text) {
+	for word := range strings.FieldsSeq(text) {
 		if len(line)+1+len(word) > columns {
 			b.WriteString(line + "\n")
 			line = indent

@@ -78,7 +78,7 @@ func (a *actor) keepFetchingOffsets(ctx context.Context, group string, p partiti
 		if a.chance(5) {
 			r.coordinator = r.actor.anyBroker()
 		}
-		f := fetchedOffset{offsetFetch: offsetFetch{group: group, log: p, requireStable: a.chance(75), asksForAll: a.chance(30)}}
+		f := fetchedOffset{group: group, log: p, requireStable: a.chance(75), asksForAll: a.chance(30)}
 		f.began = time.Now()
 		err := attempt(ctx, func(ctx context.Context) { f.offset = a.fetchOffset(ctx, r, f.offsetFetch) })
 		f.ended = time.Now()
@@ -229,7 +229,7 @@ func (p *processor) sendEnd(ctx context.Context, t *offsetTransaction, session p
 
 // resolve learns the outcome of a transaction that has ended, and compares it with the responses.
 func (p *processor) resolve(ctx context.Context, t *offsetTransaction) {
-	fetched := fetchedOffset{offsetFetch: offsetFetch{requireStable: true}, began: time.Now()}
+	fetched := fetchedOffset{requireStable: true, began: time.Now()}
 	fetched.offset = p.awaitOffset(ctx, p.group, p.log)
 	fetched.ended = time.Now()
 	t.resolvedAt = fetched.ended

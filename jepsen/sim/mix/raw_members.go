@@ -46,7 +46,7 @@ type rawMember struct {
 }
 
 func (a *actor) newRawMember(group string, p protocol, t *topic, instance *string) *rawMember {
-	m := &rawMember{membership: membership{group: group, instance: instance}, protocol: p, topic: t, route: &route{actor: a, group: group}}
+	m := &rawMember{group: group, instance: instance, protocol: p, topic: t, route: &route{actor: a, group: group}}
 	m.reset()
 	return m
 }

@@ -138,7 +138,7 @@ func numbers(list string) (all []int, err error) {
 	case none:
 		return []int{}, nil
 	}
-	for _, text := range strings.Split(list, ",") {
+	for text := range strings.SplitSeq(list, ",") {
 		n, err := strconv.Atoi(text)
 		if err != nil {
 			return nil, err

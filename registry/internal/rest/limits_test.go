@@ -78,7 +78,7 @@ func (w *largestWrite) Write(p []byte) (int, error) {
 }
 
 func TestAListIsWrittenVersionByVersion(t *testing.T) {
-	v := &index.Version{Schema: records.Schema{Text: strings.Repeat("x", 1000)}}
+	v := &index.Version{Text: strings.Repeat("x", 1000)}
 	var w largestWrite
 	require.NoError(t, versionList{v, v, v}.writeTo(&w))
 	require.Greater(t, w.total, 3000)

@@ -109,7 +109,7 @@ func alterTopic(ctx context.Context, s *session, in *topicChange) (*plan, error)
 	}
 	compactionLoss := topicadmin.CompactionLoss(t, config)
 	tableLoss := topicadmin.TableLoss(t, config)
-	p := &plan{Preview: Preview{Table: changeTable(t, change), Warnings: changeWarnings(t, change, in.Unset)}}
+	p := &plan{Table: changeTable(t, change), Warnings: changeWarnings(t, change, in.Unset)}
 	p.Warnings = append(p.Warnings, schemaadmin.ValidationWarnings(ctx, s.registryFor, t.TopicName, t.Config, config)...)
 	p.Warnings = append(p.Warnings, schemaadmin.TableFormatWarnings(ctx, s.registryFor, t.TopicName, t.Config, config)...)
 	p.Warnings = append(p.Warnings, topicadmin.TableChangeWarnings(ctx, s.plane, &t.TopicInfo, config)...)

@@ -41,7 +41,7 @@ func (p *Publisher) runJobs(ctx context.Context, c *cluster, jobs []*job, totals
 			if isStopped.Load() {
 				return nil
 			}
-			r := &reconciler{Publisher: p, job: j, situation: situation{cluster: *c}}
+			r := &reconciler{Publisher: p, job: j, cluster: *c}
 			err := r.run(ctx)
 			mu.Lock()
 			next, stopsCycle := p.term.noteJob(r, err)

@@ -113,7 +113,7 @@ func (p *process) Transfer(_ context.Context, id string) error {
 
 func readingOf(result, problem string) storehealth.Reading {
 	rounds := slices.Repeat([]outlier.Round{{AgeMs: outlier.SickAfter.Milliseconds(), Result: result}}, 3)
-	return storehealth.Reading{Evidence: outlier.Evidence{Rounds: rounds}, Problem: problem}
+	return storehealth.Reading{Rounds: rounds, Problem: problem}
 }
 
 var (

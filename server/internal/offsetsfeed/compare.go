@@ -79,7 +79,7 @@ func (c *comparison) compareMembers(tx *store.ReadTx, name string, row *store.Gr
 	if err != nil {
 		return err
 	}
-	r := record{key: key{group: name}}
+	r := record{group: name}
 	switch r.value, err = group.MetadataRecord(row, state); {
 	case err != nil: // one group must not block the other groups
 		c.worker.Logger.Warn("the members of a group cannot be decoded, so the topic gets only its offsets", "group", name, "error", err)
@@ -144,7 +144,7 @@ func (c *comparison) removeGroup(name string) {
 	hadRecord := c.changes.forget(name)
 	if hadRecord || len(c.contents.groups[name]) > 0 {
 		c.removeUnconfirmedOffsets(name)
-		c.add(record{key: key{group: name}})
+		c.add(record{group: name})
 	}
 }
 

@@ -10,8 +10,8 @@ import (
 )
 
 func TestAdmission(t *testing.T) {
-	running := []raftnode.MemberStore{{ID: "b", StoreReport: raftnode.StoreReport{Token: "t"}}}
-	starting := []raftnode.MemberStore{{ID: "c", StoreReport: raftnode.StoreReport{UnconfirmedToken: "t"}}}
+	running := []raftnode.MemberStore{{ID: "b", Token: "t"}}
+	starting := []raftnode.MemberStore{{ID: "c", UnconfirmedToken: "t"}}
 	rejectedByB := admission{state: rejected, by: "b"}
 	for name, c := range map[string]struct {
 		survey

@@ -47,7 +47,7 @@ func TestWitnesses(t *testing.T) {
 
 func TestAQuestionIsThatOfRelease070WithAnOptionalField(t *testing.T) {
 	const released = `{"object_key":"k","content":"c","check_claim":true}`
-	q := question{LookUpObjectRequest: api.LookUpObjectRequest{ObjectKey: "k", Content: "c", CheckClaim: true}}
+	q := question{ObjectKey: "k", Content: "c", CheckClaim: true}
 	encoded, err := json.Marshal(q)
 	require.NoError(t, err)
 	require.JSONEq(t, released, string(encoded))

@@ -129,7 +129,7 @@ func run(ctx context.Context, job *Job, cursors []*cursor) (*Result, error) {
 // read passes records to the sink. The error is the reason why some records were left for a later round.
 func (r *round) read(ctx context.Context, conn net.Conn, cursors []*cursor, isFull func() bool) error {
 	began := time.Now()
-	f := &fetcher{connection: connection{conn: conn}, pending: slices.Clone(cursors), inStep: r.Schema.IsKeyed}
+	f := &fetcher{conn: conn, pending: slices.Clone(cursors), inStep: r.Schema.IsKeyed}
 	f.isDone = func() bool { return isFull() || time.Since(began) >= maxReading }
 	err := f.fetchAll(ctx, func(c *cursor, record *recordbatch.Entry) error { return r.take(ctx, c, record) })
 	return cmp.Or(err, f.failure)

@@ -106,7 +106,7 @@ func (x *table) register(schemaType, text string) func(record string) []byte {
 }
 
 func (x *table) job() *Job {
-	described := &ops.DescribeTableResponse{TableInfo: ops.TableInfo{TopicName: "orders", Config: x.config}}
+	described := &ops.DescribeTableResponse{TopicName: "orders", Config: x.config}
 	return &Job{
 		Registry: x.registry, Cores: datafile.NewCores(1, func() uint64 { return 0 }), Table: described, Folder: x.folder,
 		Origin: iceberg.NewOrigin(x.version+1, time.Now(), "own"), Schema: x.current.Schema(), Base: x.current,

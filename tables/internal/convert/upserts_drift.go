@@ -63,7 +63,7 @@ func (f *keyForms) of(t *datum.Type, v *datum.Value) *keyForm {
 	if t.Kind != datum.Struct {
 		return nil
 	}
-	form := &keyForm{Key: missed.Key{Schema: t.Name}}
+	form := &keyForm{Schema: t.Name}
 	for i, field := range t.Fields {
 		// A Rest field is not a field of the key's schema, and collects the JSON members that no other field holds.
 		if !field.Rest {

@@ -31,7 +31,7 @@ type upsertTable struct {
 }
 
 func newUpsertTable(t require.TestingT, format string) *upsertTable {
-	return &upsertTable{table: newTable(t, columns.NewKeyed(), format), topic: topic{perResponse: 100}, maxKeys: MaxKeys, maxBytes: 1 << 20}
+	return &upsertTable{table: newTable(t, columns.NewKeyed(), format), perResponse: 100, maxKeys: MaxKeys, maxBytes: 1 << 20}
 }
 
 // produce takes "" for null.

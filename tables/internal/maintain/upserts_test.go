@@ -12,13 +12,13 @@ import (
 // keyedFile has rows of one byte.
 func keyedFile(rows, deleted int64) *file {
 	deletes := &iceberg.Entry{File: iceberg.DataFile{Rows: deleted}}
-	return &file{Entry: iceberg.Entry{File: iceberg.DataFile{Rows: rows, Bytes: rows}, Deletes: deletes}}
+	return &file{File: iceberg.DataFile{Rows: rows, Bytes: rows}, Deletes: deletes}
 }
 
 // Each commit replaces a hundredth of the rows of each file.
 func TestCompactionIsSpreadOverCommitsAndCopiesLittle(t *testing.T) {
 	const fileRows, freshFiles, commits = 1_000_000, 10, 288
-	p := &pass{Job: Job{Rules: Rules{FileBytes: fileRows}}}
+	p := &pass{FileBytes: fileRows}
 	var files []*file
 	for range freshFiles {
 		files = append(files, keyedFile(fileRows, 0))
@@ -51,7 +51,7 @@ func TestCompactionIsSpreadOverCommitsAndCopiesLittle(t *testing.T) {
 }
 
 func TestAMergeFreesAnEighthOfWhatItReads(t *testing.T) {
-	p := &pass{Job: Job{Rules: Rules{FileBytes: 1000}}}
+	p := &pass{FileBytes: 1000}
 	wasteful := keyedFile(1000, 130)
 	tiny := keyedFile(10, 0)
 	small := keyedFile(100, 0)

@@ -50,7 +50,7 @@ func (g *Gen) configureTable(m *Model) any {
 // table usually returns one that exists, and prefers those that are active.
 func (g *Gen) table(m *Model) *table {
 	if len(m.tables) == 0 || g.one(20) {
-		return &table{tableRow: tableRow{ID: g.topicID(), Name: "t_0", TopicID: g.topicID(), TopicName: g.topicName()}}
+		return &table{ID: g.topicID(), Name: "t_0", TopicID: g.topicID(), TopicName: g.topicName()}
 	}
 	ids := slices.Sorted(maps.Keys(m.tables))
 	x := m.tables[pick(g, ids...)]

@@ -138,7 +138,7 @@ func (m *Model) claim(c claimGroup) claimedGroup {
 		m.lastEpoch++
 		m.changed = true
 		if g == nil {
-			g = &group{groupInfo: groupInfo{ID: c.ID, EmptySince: m.now}, members: map[string]string{}, offsets: map[target]groupOffset{}, pending: map[pendingAt]groupOffset{}}
+			g = &group{ID: c.ID, EmptySince: m.now, members: map[string]string{}, offsets: map[target]groupOffset{}, pending: map[pendingAt]groupOffset{}}
 			m.groups[c.ID] = g
 		}
 		g.Broker, g.BrokerEpoch, g.Epoch = int32(c.Broker), c.BrokerEpoch, m.lastEpoch

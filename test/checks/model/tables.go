@@ -202,7 +202,7 @@ func (m *Model) configureTable(t *topic) {
 
 // addTable hashes the topic's id and the time for the table's id, and hashes that again while it is taken.
 func (m *Model) addTable(t *topic) *table {
-	x := &table{tableRow: tableRow{TopicID: t.id, TopicName: t.name, Name: m.freeTableName(t.name)}, offsets: map[partition]tableOffset{}}
+	x := &table{TopicID: t.id, TopicName: t.name, Name: m.freeTableName(t.name), offsets: map[partition]tableOffset{}}
 	seed, _ := hex.DecodeString(strings.ReplaceAll(string(t.id), "-", ""))
 	seed = binary.BigEndian.AppendUint64(seed, uint64(m.now))
 	for x.ID == "" || m.tables[x.ID] != nil {

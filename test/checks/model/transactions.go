@@ -184,7 +184,7 @@ type initProducer struct {
 // UnmarshalJSON fills in the defaults.
 func (r *initProducer) UnmarshalJSON(text []byte) error {
 	type plain initProducer
-	*r = initProducer{owner: owner{pair: noPair}}
+	*r = initProducer{pair: noPair}
 	return json.Unmarshal(text, (*plain)(r))
 }
 
@@ -201,7 +201,7 @@ func (m *Model) initProducer(r initProducer) (any, string) {
 	t := m.transactions[r.ID]
 	switch {
 	case t == nil:
-		t = &transaction{transactionInfo: transactionInfo{ID: r.ID, State: "Empty", pair: m.newPair(r.ID, r.ProducerID), StartedAt: none, UpdatedAt: m.now}, ender: noPair}
+		t = &transaction{ID: r.ID, State: "Empty", pair: m.newPair(r.ID, r.ProducerID), StartedAt: none, UpdatedAt: m.now, ender: noPair}
 		m.transactions[r.ID], m.changed = t, true
 	case r.pair == noPair || r.pair == t.pair:
 		m.finish(t, "Empty", true)
@@ -297,7 +297,7 @@ type abortTransaction struct {
 // UnmarshalJSON fills in the defaults.
 func (r *abortTransaction) UnmarshalJSON(text []byte) error {
 	type plain abortTransaction
-	*r = abortTransaction{owner: owner{pair: noPair}}
+	*r = abortTransaction{pair: noPair}
 	return json.Unmarshal(text, (*plain)(r))
 }
 

@@ -27,7 +27,7 @@ func at(offset int64, changes ...func(*kmsg.RecordBatch)) []byte {
 
 // objectOf has a response for a partition that is copied up to offset 10, and has lagged for some time.
 func objectOf(lag time.Duration, batches ...[]byte) *object {
-	p := &partition{position: position{next: 10, caughtUpAt: now.Add(-lag)}}
+	p := &partition{next: 10, caughtUpAt: now.Add(-lag)}
 	p.topic.Store(&ops.TopicInfo{Config: map[string]string{"delete.retention.ms": "60000"}})
 	o := newObject()
 	for c := range p.cut(&kmsg.FetchResponseTopicPartition{RecordBatches: slices.Concat(batches...), HighWatermark: 1 << 40}, 3, now) {
@@ -47,7 +47,7 @@ func TestGapsAreFilled(t *testing.T) {
 }
 
 func TestDeletedRecordsAreNotStored(t *testing.T) {
-	p := &partition{position: position{next: 11, logStart: 11}}
+	p := &partition{next: 11, logStart: 11}
 	c := p.newChunk()
 	c.addFirst(at(10), now)
 	records, err := new(recordbatch.Unpacker).Unpack(c.batches[0], c.commit.BaseOffset)

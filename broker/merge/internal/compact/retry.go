@@ -48,7 +48,7 @@ func (c *Compactor) forgetRetries() {
 func (c *Compactor) readRow(ctx context.Context, l ops.LogToCompact) error {
 	s := source{Compactor: c}
 	at := offsetRange{l.RetryOffset, l.RetryOffset + 1}
-	w, err := s.list(ctx, &pass{CompactionPass: ops.CompactionPass{TopicID: l.TopicID, Partition: l.Partition}}, at, 1, true)
+	w, err := s.list(ctx, &pass{TopicID: l.TopicID, Partition: l.Partition}, at, 1, true)
 	if errors.Is(err, errPassLost) {
 		return nil
 	}

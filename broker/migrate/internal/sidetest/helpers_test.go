@@ -216,7 +216,7 @@ func (m *migration) startNode() {
 func (m *migration) archive() archive.RestoreOptions {
 	response, err := m.RunWorker(m.ctx, &api.RunWorkerRequest{Worker: "archiver"})
 	require.NoError(m.t, err)
-	return archive.RestoreOptions{Source: archive.Source{Objects: m.config.Objects, ToIndex: uint64(response.Totals[0].Value)}}
+	return archive.RestoreOptions{Objects: m.config.Objects, ToIndex: uint64(response.Totals[0].Value)}
 }
 
 func (m *migration) restore(point archive.RestoreOptions) {

@@ -72,7 +72,7 @@ func (t *Test) Run(ctx context.Context) (*Outcome, error) {
 	if err != nil {
 		return nil, fmt.Errorf("the test needs a writable directory, which TMPDIR can name: %w", err)
 	}
-	r := &run{Test: t, Outcome: Outcome{Report: newReport(t)}, began: time.Now(), dir: dir}
+	r := &run{Test: t, Report: newReport(t), began: time.Now(), dir: dir}
 	r.announce()
 	hasPassed := r.runSteps(ctx)
 	r.logf("stopping the nodes, and deleting the objects and files of the test")

@@ -72,7 +72,7 @@ func Open(ctx context.Context, s *connection.Session, keys []string) (*Target, e
 		return nil, err
 	}
 	t := &Target{session: s, HasRepairCopy: l.RepairCopyURL != "" || l.RepairCopyFile != ""}
-	t.Survey = scrub.Survey{Cluster: scrub.Cluster{Plane: s.Client}, Keys: keys}
+	t.Survey = scrub.Survey{Plane: s.Client, Keys: keys}
 	t.Tables = walk.Tables{EachFile: tables.EachSizedFile, CheckFile: tables.CheckFile}
 	t.Place.AcceptsAnyWitness = true
 	t.ReadsAll, _ = s.Cmd.Flags().GetBool(readDataFlag) // AddFlags has defined it

@@ -77,7 +77,7 @@ func (c *StoreCheck) Run(ctx context.Context) (StoreReport, error) {
 		return StoreReport{}, err
 	}
 	defer os.RemoveAll(dir)
-	r := &checkRun{check: c, runner: &runner{Options: Options{Out: c.Progress, Program: c.Program}, began: time.Now(), storeFlags: c.Flags}}
+	r := &checkRun{check: c, runner: &runner{Out: c.Progress, Program: c.Program, began: time.Now(), storeFlags: c.Flags}}
 	if r.report.Requests, err = measureRequests(ctx, c.Objects); err != nil {
 		return r.report, err
 	}

@@ -78,7 +78,7 @@ func TestAQueueShowsInTheRateOrInTheLatency(t *testing.T) {
 	t.Parallel()
 	keptUp := func(bytesPerSecond int64, p99 float64) bool {
 		r := StoreReport{BytesPerSecond: bytesPerSecond, Produce: &Latency{P99Ms: p99}}
-		r.Requests = []RequestLatency{{Latency: Latency{P99Ms: 150}}}
+		r.Requests = []RequestLatency{{P99Ms: 150}}
 		return r.KeptUp(10e6)
 	}
 	require.True(t, keptUp(9.9e6, 500))

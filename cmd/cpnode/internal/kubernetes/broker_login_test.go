@@ -49,7 +49,7 @@ func newLoginTest(t *testing.T) *loginTest {
 	kubernetes := httptest.NewServer(http.HandlerFunc(l.patchSecret))
 	t.Cleanup(kubernetes.Close)
 	client := &Client{server: kubernetes.URL, tokenFile: os.DevNull, http: kubernetes.Client()}
-	l.operator = &operator{Release: Release{Client: client, Name: "n", Overlap: time.Hour}, logger: c.Logger}
+	l.operator = &operator{Client: client, Name: "n", Overlap: time.Hour, logger: c.Logger}
 	return l
 }
 

@@ -77,19 +77,20 @@ func (o *operator) pass(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	inputs := login.token + login.fingerprint() + r.set.version()
+	var inputs strings.Builder
+	inputs.WriteString(login.token + login.fingerprint() + r.set.version())
 	for _, name := range slices.Sorted(maps.Keys(r.pods)) {
-		inputs += "/" + r.pods[name].Metadata.ResourceVersion
+		inputs.WriteString("/" + r.pods[name].Metadata.ResourceVersion)
 	}
 	for _, p := range brokers { // the warnings are about them
-		inputs += "/" + p.Metadata.ResourceVersion
+		inputs.WriteString("/" + p.Metadata.ResourceVersion)
 	}
-	if inputs == o.restingOn && r.now.Before(o.restUntil) {
+	if inputs.String() == o.restingOn && r.now.Before(o.restUntil) {
 		return nil
 	}
 	status, err := o.reconcile(ctx, r, login)
 	if err == nil && status[statusState] == stateComplete {
-		o.restingOn = inputs
+		o.restingOn = inputs.String()
 		o.restUntil = r.now.Add(min(restInterval, o.Overlap))
 	}
 	status[statusReasons] = o.unreadyReasons(ctx)

@@ -47,13 +47,15 @@ type Node struct {
 	questionHandler atomic.Pointer[questionHandler]        // set by HandleQuestions
 	retireHandler   atomic.Pointer[func() bool]            // set by HandleRetire
 	retiring        atomic.Bool                            // retireHandler has been called
-	storeReport     atomic.Pointer[StoreReport]
-	flusher         flusher
-	syncedFrom      atomic.Uint64 // applied index when the last sync of the state began
-	syncDue         chan struct{} // signals that enough changes have accumulated to sync the state
-	inlineDropped   chan struct{} // signals that a transaction has removed many inline records
-	readers         readActivity
-	inlineBytes     atomic.Int64 // bytes of inline records in the state after the last transaction
+	// levelBlocker names the member that kept this node, as the leader, from raising the feature level to a served one.
+	levelBlocker  atomic.Pointer[error]
+	storeReport   atomic.Pointer[StoreReport]
+	flusher       flusher
+	syncedFrom    atomic.Uint64 // applied index when the last sync of the state began
+	syncDue       chan struct{} // signals that enough changes have accumulated to sync the state
+	inlineDropped chan struct{} // signals that a transaction has removed many inline records
+	readers       readActivity
+	inlineBytes   atomic.Int64 // bytes of inline records in the state after the last transaction
 
 	raftStopped     chan struct{} // closed when all of raft's goroutines have exited
 	raftShutdownErr error         // result of raft's Shutdown; valid once raftStopped is closed

@@ -39,7 +39,15 @@ func (n *Node) checkServedLevel() error {
 		return errors.New("the leader has not set the feature level of the new cluster yet")
 	}
 	return problem.LevelTooLow.Errorf("the cluster is at feature level %d, and this release requires level %d: run cpnode cluster "+
-		"upgrade, which lists any node or broker that must be upgraded first", level, n.config.servedLevel)
+		"upgrade; if a node or a broker runs a release before 0.8.0, upgrade or stop it first", level, n.config.servedLevel)
+}
+
+// whyNotActive returns the reason why this node is the leader in raft, but not the active leader yet.
+func (n *Node) whyNotActive() error {
+	if blocker := n.levelBlocker.Load(); blocker != nil && n.fsm.FeatureLevel() < n.config.servedLevel {
+		return *blocker
+	}
+	return errors.New("this node is assuming leadership")
 }
 
 // ensureServedLevel runs before the leader becomes active. It starts a new cluster at the highest feature level that all responding
@@ -59,6 +67,7 @@ func (n *Node) ensureServedLevel(ctx context.Context) error {
 	if supported < n.config.servedLevel {
 		return n.yieldToOlder(ctx, oldest, supported)
 	}
+	n.levelBlocker.Store(nil)
 	if isNewCluster(m) {
 		return n.raiseLevel(ctx, supported)
 	}
@@ -74,13 +83,15 @@ func (n *Node) ensureServedLevel(ctx context.Context) error {
 // yieldToOlder handles a member that prevents the raise. That member can still serve at the cluster's level, so it gets the leadership
 // if it is a voter. The result is never nil.
 func (n *Node) yieldToOlder(ctx context.Context, older raft.Server, supported uint64) error {
-	blocked := fmt.Errorf("node %s supports only feature level %d, and this release requires level %d; upgrade or stop that node",
-		peer.NameOf(older.ID), supported, n.config.servedLevel)
+	blocker := problem.LevelTooLow.Errorf("node %s supports only feature level %d, and this release requires level %d; upgrade or stop "+
+		"that node", peer.NameOf(older.ID), supported, n.config.servedLevel)
+	n.levelBlocker.Store(&blocker)
+	var transferErr error
 	if older.Suffrage == raft.Voter {
-		blocked = errors.Join(blocked, n.members.transferTo(ctx, older.ID))
+		transferErr = n.members.transferTo(ctx, older.ID)
 	}
 	sleep.For(ctx, maintenanceRetry)
-	return blocked
+	return errors.Join(blocker, transferErr)
 }
 
 // raiseLevel bypasses Propose, which rejects writes until the leader is active. The entry is stamped with time 0, so that the cluster

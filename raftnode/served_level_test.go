@@ -66,3 +66,15 @@ func TestLeaderRaisesTheLevelWithoutADeadMember(t *testing.T) {
 		createTopic(t, c.nodes[c.leader()])
 	})
 }
+
+func TestBlockedLeaderNamesTheOlderMember(t *testing.T) {
+	simtime.Run(t, func(t *testing.T) {
+		c := startUnserved(t)
+		older, newer := c.leader(), c.followers()[0]
+		c.restartWithThisRelease(newer)
+		requireLevelTooLow(t, c.nodes[newer])
+		require.NoError(t, c.nodes[older].Transfer(t.Context(), c.configs[newer].NodeID))
+		eventually(t, func() bool { return c.nodes[newer].levelBlocker.Load() != nil }, "the new leader finds an older member")
+		require.ErrorContains(t, c.nodes[newer].whyNotActive(), "upgrade or stop that node")
+	})
+}

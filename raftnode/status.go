@@ -108,7 +108,7 @@ func (n *Node) Ready() error {
 	case leader == "":
 		return n.noLeaderError()
 	case leader == n.config.NodeID && n.leadership.activeTerm() == nil:
-		return errors.New("this node is assuming leadership")
+		return n.whyNotActive()
 	case n.raft.CommitIndex() == 0:
 		return errors.New("the leader has not reported yet")
 	}

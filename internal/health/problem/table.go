@@ -48,7 +48,7 @@ var (
 	WrongStore = define("wrong_store", degraded, "node {} does not use the cluster's object store",
 		"Give the node the `object.store.*` settings of the other nodes, and restart it.")
 	LevelTooLow = define("level_too_low", degraded, "node {} does not serve the cluster's feature level",
-		"Run `cpnode cluster upgrade`, which lists any node or broker that must be upgraded first.")
+		"Run `cpnode cluster upgrade`. If a node or a broker runs a release before 0.8.0, upgrade or stop it first.")
 	NodeRemoving = define("node_removing", degraded, "node {} is being removed",
 		"If `cpnode cluster remove` has exited, run it again, or restart the node to keep its broker.")
 	NodeRemoved = define("node_removed", degraded, "node {} was removed from the cluster",

@@ -25,9 +25,9 @@ type FindBatchesRequest struct {
 	FetchMaxBytes          int32         `json:"fetch_max_bytes" min:"0" doc:"Byte limit for the whole request, applied in request order."`
 	MaxBatchesPerPartition int64         `json:"max_batches_per_partition" default:"0" min:"0" doc:"0 = no limit."`
 	Inline                 bool          `json:"inline,omitzero" default:"false" doc:"Also return inline batches, with their bytes. Otherwise a partition's result ends before the first inline batch."`
-	Objects                bool          `json:"objects,omitzero" default:"false" doc:"Also return object_size and merged for each batch. Nodes running 0.2.0 or older reject this field."`
-	ReadCommitted          bool          `json:"read_committed,omitzero" default:"false" doc:"End with the batch that holds the last offset below last_stable_offset, and list the aborted transactions. Nodes running 0.2.0 or older reject this field."`
-	LastStable             bool          `json:"last_stable,omitzero" default:"false" doc:"Return last_stable_offset even without read_committed. Nodes running 0.2.0 or older reject this field."`
+	Objects                bool          `json:"objects,omitzero" default:"false" doc:"Also return object_size and merged for each batch."`
+	ReadCommitted          bool          `json:"read_committed,omitzero" default:"false" doc:"End with the batch that holds the last offset below last_stable_offset, and list the aborted transactions."`
+	LastStable             bool          `json:"last_stable,omitzero" default:"false" doc:"Return last_stable_offset even without read_committed."`
 }
 
 // FindBatches is the part of the request for one partition.

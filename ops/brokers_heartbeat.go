@@ -8,10 +8,10 @@ import "github.com/cpnode/cpnode/store"
 type BrokerHeartbeatRequest struct {
 	BrokerID    int32 `json:"broker_id"`
 	BrokerEpoch int64 `json:"broker_epoch" doc:"As returned by register-broker."`
-	MergeLagMs  int64 `json:"merge_lag_ms,omitzero" default:"0" min:"0" doc:"How far this broker's merging is behind, for cluster-status. Nodes running 0.2.0 or older reject this field."`
+	MergeLagMs  int64 `json:"merge_lag_ms,omitzero" default:"0" min:"0" doc:"How far this broker's merging is behind, for cluster-status."`
 	// HeldBack is a string because programs compare these requests with ==, which a slice would not allow.
-	HeldBack string `json:"held_back,omitzero" default:"" maxlen:"65536" doc:"A JSON array, as held_back of cluster-status: the producers that this broker sends through the log. Nodes running 0.2.0 or older reject this field."`
-	Usage    string `json:"usage,omitzero" default:"" maxlen:"8192" doc:"A JSON object for the web UI: this broker's traffic and its requests to the object store. Nodes running 0.2.0 or older reject this field."`
+	HeldBack string `json:"held_back,omitzero" default:"" maxlen:"65536" doc:"A JSON array, as held_back of cluster-status: the producers that this broker sends through the log."`
+	Usage    string `json:"usage,omitzero" default:"" maxlen:"8192" doc:"A JSON object for the web UI: this broker's traffic and its requests to the object store."`
 
 	InlineDemand int64 `json:"inline_demand,omitzero" default:"0" min:"0" doc:"Bytes per second that this broker requests from inline.budget.bytes."`
 }

@@ -16,7 +16,7 @@ import "github.com/cpnode/cpnode/store"
 // With `read_committed`, the latest offset is the last stable offset, and no later batch is found.
 type ListOffsetsRequest struct {
 	Requests      []ListOffset `json:"requests"`
-	ReadCommitted bool         `json:"read_committed,omitzero" default:"false" doc:"The latest offset is the last stable offset, and nothing at or after that offset is found. Nodes running 0.2.0 or older reject this field."`
+	ReadCommitted bool         `json:"read_committed,omitzero" default:"false" doc:"The latest offset is the last stable offset, and nothing at or after that offset is found."`
 }
 
 // ListOffset is the part of the request for one partition.

@@ -17,11 +17,11 @@ import (
 // and each partition of `topic_ids`, if that partition is being migrated.
 type GetOffsetsRequest struct {
 	Groups  []GroupPartitions `json:"groups"`
-	Pending bool              `json:"pending,omitzero" default:"false" doc:"Also list the partitions for which an open transaction holds an offset. Nodes running 0.2.0 or older reject this field."`
+	Pending bool              `json:"pending,omitzero" default:"false" doc:"Also list the partitions for which an open transaction holds an offset."`
 	Trashed bool              `json:"trashed,omitzero" default:"false" doc:"Also return withheld."`
 	Locate  bool              `json:"locate,omitzero" default:"false" doc:"Also return location."`
 
-	Migrated bool `json:"migrated,omitzero" default:"false" doc:"Return migrated instead of offsets. Nodes of 0.4.0 reject this field."`
+	Migrated bool `json:"migrated,omitzero" default:"false" doc:"Return migrated instead of offsets."`
 }
 
 // GroupPartitions selects partitions of one group. If it has neither partitions nor topic names, it selects all that the group

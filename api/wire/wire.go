@@ -34,7 +34,7 @@ type Format int
 const (
 	JSON Format = iota
 	Msgpack
-	// MsgpackRaw writes the value of an [Opaque] type as bin, not as its text. Nodes running 0.2.0 or older do not know it.
+	// MsgpackRaw writes the value of an [Opaque] type as bin, not as its text.
 	MsgpackRaw
 )
 

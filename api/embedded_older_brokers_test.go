@@ -2,12 +2,15 @@ package api
 
 import (
 	"net/http"
+	"net/http/httptest"
 	"strconv"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/cpnode/cpnode/api/internal/protocol"
+	"github.com/cpnode/cpnode/internal/health/problem"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode"
 	"github.com/cpnode/cpnode/test/framework/simtime"
@@ -74,5 +77,31 @@ func TestBrokerRefusesAClusterBelowTheServedLevel(t *testing.T) {
 		}))
 		t.Cleanup(previousRelease.Close)
 		requireProblem(t, remoteAt(t, "", previousRelease.URL), "run cpnode cluster upgrade")
+	})
+}
+
+// unservedNode is a node whose cluster is below the feature level that this release serves.
+type unservedNode struct{ *raftnode.Node }
+
+func (unservedNode) FeatureLevel() uint64 { return ops.PreviousFeatureLevel - 1 }
+
+func (unservedNode) Ready() error { return problem.LevelTooLow.Errorf("run cpnode cluster upgrade") }
+
+func TestNodeBelowTheServedLevelOffersOnlyTheClusterOperations(t *testing.T) {
+	simtime.Run(t, func(t *testing.T) {
+		n, err := raftnode.Open(testConfig(t, "n1"))
+		require.NoError(t, err)
+		defer n.Close()
+		server := NewServer(NewEmbedded(unservedNode{n}, EmbeddedConfig{}), ServerConfig{})
+		eventually(t, "the node leads", func() bool { return n.Ready() == nil })
+		status := func(operation string) int {
+			request := httptest.NewRequest(http.MethodPost, protocol.OperationPath+operation, strings.NewReader("{}"))
+			request.Header.Set("Content-Type", "application/json")
+			response := httptest.NewRecorder()
+			server.ServeHTTP(response, request)
+			return response.Code
+		}
+		require.Equal(t, http.StatusServiceUnavailable, status("list-topics"))
+		require.Equal(t, http.StatusOK, status("cluster-status"))
 	})
 }

@@ -7,12 +7,14 @@ import (
 	"io"
 	"net/http"
 	"strconv"
+	"strings"
 	"sync"
 	"time"
 
 	"github.com/cpnode/cpnode/api/internal/protocol"
 	"github.com/cpnode/cpnode/api/wire"
 	"github.com/cpnode/cpnode/internal/base/budget"
+	"github.com/cpnode/cpnode/internal/health/problem"
 	"github.com/cpnode/cpnode/internal/net/compression"
 	"github.com/cpnode/cpnode/ops"
 )
@@ -65,6 +67,9 @@ func (s *Server) respond(w http.ResponseWriter, r *http.Request, c *wireCall, b 
 	if rejection := s.parse(w, r, c, b); rejection != nil {
 		return errorResponse(c.out, b.out[:0], rejection)
 	}
+	if rejection := s.embedded.checkLevelIsServed(c.op); rejection != nil {
+		return errorResponse(c.out, b.out[:0], rejection)
+	}
 	if !s.embedded.mustForward(c.op, c.read) {
 		a := s.embedded.executeCall(r.Context(), c, b.out[:0])
 		b.out = a.body
@@ -77,6 +82,18 @@ func (s *Server) respond(w http.ResponseWriter, r *http.Request, c *wireCall, b 
 		return errorResponse(c.out, b.out[:0], s.embedded.toOpsError(c.op, err))
 	}
 	return a
+}
+
+// checkLevelIsServed sends clients to another node while the cluster's feature level is too low for this release. The operations on the
+// cluster itself remain available, because the remedy needs them.
+func (e *Embedded) checkLevelIsServed(op *operation) *ops.Error {
+	if e.node.FeatureLevel() >= ops.PreviousFeatureLevel || strings.HasPrefix(op.name, "cluster-") {
+		return nil
+	}
+	if notReady := e.node.Ready(); problem.CodeOf(notReady, "") == problem.LevelTooLow {
+		return ops.Errorf(ops.NoLeader, "%v", notReady)
+	}
+	return nil
 }
 
 // parse fills c from the request's headers, query and body, and authenticates the caller. It leaves the body undecoded. The formats

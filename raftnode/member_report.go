@@ -125,6 +125,9 @@ func (n *Node) report(from peer.Party) *nodeReport {
 	} else if n.retiring.Load() {
 		r.Problem = "its removal has begun, and stops its broker"
 		r.ProblemCode = problem.NodeRemoving
+	} else if level := n.fsm.FeatureLevel(); level != emptyLevel && level < n.config.servedLevel {
+		r.Problem = n.levelTooLow(level).Error()
+		r.ProblemCode = problem.LevelTooLow
 	}
 	r.Checkpoints = n.divergence.checkpoints.all()
 	known, index := n.fsm.Members()

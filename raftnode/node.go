@@ -288,6 +288,7 @@ func (n *Node) start() {
 	n.spawn(n.divergence.verifyCheckpoints)
 	n.spawn(n.clocks.persistSettledClock)
 	n.spawn(n.repair.refetch)
+	n.spawn(n.logUnservedLevel)
 	n.spawn(func() {
 		if err := n.members.joinOrBootstrap(); err != nil && n.ctx.Err() == nil {
 			n.fail(fmt.Errorf("form the cluster: %w", err))

@@ -38,8 +38,23 @@ func (n *Node) checkServedLevel() error {
 	if m, err := n.meta(); err == nil && isNewCluster(m) {
 		return errors.New("the leader has not set the feature level of the new cluster yet")
 	}
+	return n.levelTooLow(level)
+}
+
+func (n *Node) levelTooLow(level uint64) error {
 	return problem.LevelTooLow.Errorf("the cluster is at feature level %d, and this release requires level %d: run cpnode cluster "+
 		"upgrade; if a node or a broker runs a release before 0.8.0, upgrade or stop it first", level, n.config.servedLevel)
+}
+
+// logUnservedLevel logs the remedy once if the feature level keeps this node from being ready. /readyz shows its reason only to
+// authenticated clients. The function returns when the level is served.
+func (n *Node) logUnservedLevel() {
+	for n.fsm.FeatureLevel() < n.config.servedLevel && sleep.For(n.ctx, maintenanceRetry) == nil {
+		if err := n.Ready(); problem.CodeOf(err, "") == problem.LevelTooLow {
+			n.logger.Error("this node is not ready", "reason", err)
+			return
+		}
+	}
 }
 
 // whyNotActive returns the reason why this node is the leader in raft, but not the active leader yet.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/cpnode/cpnode/internal/health/problem"
 	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/raftnode/peer"
 	"github.com/cpnode/cpnode/test/framework/simtime"
 )
 
@@ -30,6 +31,7 @@ func requireLevelTooLow(t *testing.T, n *Node) {
 	eventually(t, func() bool { return problem.CodeOf(n.Ready(), "") == problem.LevelTooLow }, "the node reports the level")
 	require.ErrorContains(t, n.Ready(), "cpnode cluster upgrade")
 	require.EqualValues(t, unservedLevel, n.FeatureLevel())
+	require.Equal(t, problem.LevelTooLow, n.report(peer.Party{}).ProblemCode, "the leader shows the remedy in the cluster status")
 }
 
 func TestOlderMemberKeepsTheLevelAndGetsTheLeadership(t *testing.T) {

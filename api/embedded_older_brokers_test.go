@@ -68,18 +68,6 @@ func TestBrokerBelowTheClusterLevelIsRejected(t *testing.T) {
 	})
 }
 
-func TestBrokerRefusesAClusterBelowTheServedLevel(t *testing.T) {
-	simtime.Run(t, func(t *testing.T) {
-		previousRelease := simtime.HTTPServer(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-			w.Header().Set(protocol.HeaderNode, "n1")
-			w.Header().Set(protocol.HeaderCluster, "cluster")
-			sendJSON(w, http.StatusOK, feedOffer{ClusterID: "cluster", FeatureLevel: ops.PreviousFeatureLevel - 1})
-		}))
-		t.Cleanup(previousRelease.Close)
-		requireProblem(t, remoteAt(t, "", previousRelease.URL), "run cpnode cluster upgrade")
-	})
-}
-
 // unservedNode is a node whose cluster is below the feature level that this release serves.
 type unservedNode struct{ *raftnode.Node }
 

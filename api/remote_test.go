@@ -79,12 +79,12 @@ func TestRemoteSaysWhyItIsNotReady(t *testing.T) {
 		}
 
 		node := &atLevel{Node: s.node}
-		node.level.Store(6)
+		node.level.Store(ops.PreviousFeatureLevel - 1)
 		behind := simtime.HTTPServer(t, NewServer(NewEmbedded(node, EmbeddedConfig{}), ServerConfig{}))
 		t.Cleanup(behind.Close)
 		r := remoteAt(t, "", behind.URL)
-		requireProblem(t, r, "at feature level 6, and stateless brokers require 7; run cpnode cluster upgrade")
-		node.level.Store(7)
+		requireProblem(t, r, fmt.Sprintf("requires level %d; run cpnode cluster upgrade", ops.PreviousFeatureLevel))
+		node.level.Store(ops.PreviousFeatureLevel)
 		requireProblem(t, r, "<nil>")
 		require.Equal(t, s.node.Settings(), r.Settings())
 	})

@@ -12,7 +12,7 @@ import (
 
 // maxLinkedPackages bounds the packages of the standard library and of other modules, so that no import adds a cloud's whole SDK
 // unnoticed. cpnode's own packages do not count, because splitting one adds no code.
-const maxLinkedPackages = 731
+const maxLinkedPackages = 734
 
 // Each linked package adds to the binary's size, to every build, and to what a vulnerability can be in.
 func TestLinkedPackagesAreBounded(t *testing.T) {

@@ -113,7 +113,7 @@ func TestFalseIDsCostFewRequests(t *testing.T) {
 		_, err := c.Decode(t.Context(), &kgo.Record{Value: binary.BigEndian.AppendUint32([]byte{0}, 1000+id)}, Value)
 		require.Error(t, err)
 	}
-	require.Equal(t, missBurst+1, registry.requests)
+	require.Equal(t, missBurst+2, registry.requests, "the list takes a page, and a request that finds no further page")
 	_, err := c.Decode(t.Context(), withID(9), Value)
 	require.NoError(t, err, "it is listed")
 	_, err = c.Decode(t.Context(), withID(10), Value)

@@ -11,10 +11,10 @@ import (
 
 	"github.com/cpnode/cpnode/access"
 	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/internal/kafka/recordbatch/batchtest"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/test/framework/simtime"
-	"github.com/cpnode/cpnode/internal/kafka/recordbatch/batchtest"
 )
 
 // tracedPlane wraps a control plane as docs/embedding.md shows.

@@ -85,7 +85,7 @@ func (k *clocks) skewProblem() (reason string, skewed bool) {
 	var far strings.Builder
 	for _, c := range all {
 		if c.known && c.offset.Abs() > k.config.ClockMaxSkew {
-			far.WriteString(fmt.Sprintf(", %s differs by %s", peer.NameOf(c.id), c.offset.Round(time.Millisecond)))
+			fmt.Fprintf(&far, ", %s differs by %s", peer.NameOf(c.id), c.offset.Round(time.Millisecond))
 		}
 	}
 	if count(all, func(c voterClock) bool { return c.known }) <= len(all)/2 {

@@ -72,11 +72,11 @@ func (k *clocks) persistSettledClock() {
 // of the previous call.
 func (k *clocks) logAgeProblem(logged ageProblem) ageProblem {
 	u := k.checkAges()
-	switch {
-	case u.kind == logged:
-	case u.kind == agesReliable:
+	switch u.kind {
+	case logged:
+	case agesReliable:
 		k.logger.Info("time-based retention resumed", "waited_for", logged)
-	case u.kind == clockUnsettled:
+	case clockUnsettled:
 		k.logger.Info("time-based retention is paused until node clocks are confirmed stable", "for", rounded(u.wait))
 	default:
 		k.logger.Warn("time-based retention is paused: see Clocks in docs/operating.md", "why", u.reason, "for", rounded(u.wait))

@@ -51,9 +51,9 @@ func (r *Report) widths() []int {
 
 func writeRow(b *strings.Builder, widths []int, cells []string) {
 	var row strings.Builder
-	row.WriteString(fmt.Sprintf("  %-*s", widths[0], cells[0]))
+	fmt.Fprintf(&row, "  %-*s", widths[0], cells[0])
 	for i, cell := range cells[1:] {
-		row.WriteString(fmt.Sprintf("  %*s", widths[i+1], cell))
+		fmt.Fprintf(&row, "  %*s", widths[i+1], cell)
 	}
 	b.WriteString(strings.TrimRight(row.String(), " ") + "\n")
 }

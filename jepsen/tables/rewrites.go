@@ -53,10 +53,10 @@ func valueOf(r tablerows.Row) string {
 		return ""
 	}
 	var value strings.Builder
-	value.WriteString(fmt.Sprintf(`{"text":%q`, r["text"]))
+	fmt.Fprintf(&value, `{"text":%q`, r["text"])
 	for column, number := range r {
 		if name := numberColumn.FindStringSubmatch(column); name != nil && number != nil {
-			value.WriteString(fmt.Sprintf(`,%q:%v`, name[1], number))
+			fmt.Fprintf(&value, `,%q:%v`, name[1], number)
 		}
 	}
 	return value.String() + "}"

@@ -1,6 +1,6 @@
 package model
 
-// topicGenerators cover the fields that create-topics gained at replicaListsLevel and sourceDefaultsLevel.
+// topicGenerators cover the fields that create-topics gained at replicaListsLevel.
 var topicGenerators = []generator{
 	{op: "create-topics", make: (*Gen).nameReplicas},
 	{op: "create-topics", make: (*Gen).inheritDefaults},

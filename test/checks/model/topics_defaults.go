@@ -7,9 +7,6 @@ import (
 	"strings"
 )
 
-// sourceDefaultsLevel is the feature level from which a copy inherits the defaults of its source.
-const sourceDefaultsLevel = 10
-
 // inheritance is what a topic has from its source. It is never changed in place.
 type inheritance struct {
 	Defaults  map[string]string `json:"defaults,omitempty"`

@@ -59,7 +59,7 @@ func problemCases() map[problem.Code]problemCase {
 	member("prefix_owned", "is empty", "restore --from-bucket")
 	member("waiting_for_store", "is waiting for its object store", "store check")
 	member("wrong_store", "does not use the cluster's object store", "object.store.*")
-	member("level_too_low", "feature level", "cluster upgrade")
+	member("level_too_low", "does not serve the cluster's feature level", "cluster upgrade")
 	member("node_removing", "is being removed", "cluster remove")
 	member("node_removed", "was removed", "empty data directory")
 	member("node_problem", "has a problem", "log")

@@ -160,6 +160,8 @@ type Config struct {
 	beforeTerm func(term uint64)
 	// confirm replaces confirmWithQuorum, for tests that compare it with other ways to confirm leadership.
 	confirm confirmFunc
+	// disableEarlyElections is for tests that start every election themselves.
+	disableEarlyElections bool
 	// clockResetDelay is how long the cluster clock may be ahead of the quorum's clocks before the leader resets it.
 	clockResetDelay time.Duration
 	// pollInterval is how often the leader polls the members for their reports, and how often a node without a leader
@@ -204,7 +206,7 @@ const defaultRaftAddr = "127.0.0.1:7400"
 
 // DefaultConfig returns defaults for everything except NodeID, DataDir and the addresses of other nodes.
 //
-// With these timeouts, a follower notices a dead leader after one to three times HeartbeatTimeout, and starts an election. They
+// With these timeouts, a follower notices a silent leader after one to three times HeartbeatTimeout, and starts an election. They
 // leave room for machines where a disk write occasionally takes 200 ms.
 //
 // Each sync of the state rewrites a page for every busy partition. With one a second, that would be more than the records themselves.

@@ -23,6 +23,7 @@ type controlRequest struct {
 
 	SlowAppend time.Duration   `json:"slow_append_ns,omitempty"` // only in the leader's polls: see slowAppendLimit
 	Question   json.RawMessage `json:"question,omitempty"`
+	CrashPoll  crashPoll       `json:"crash_poll,omitzero"`
 }
 
 // Verbs of control requests.
@@ -33,6 +34,8 @@ const (
 	verbRetire  = "retire"  // prepare for removal: see Node.Retire
 	verbNote    = "note"    // return the node's note: see Node.Notes
 	verbAsk     = "ask"     // respond to Question with a note: see Node.Ask
+
+	verbCrashPoll = "crash_poll" // respond to CrashPoll with a pre-vote: see earlyElections.vote
 )
 
 // controlResponse is the response to a controlRequest. Which field is set depends on the verb.
@@ -42,6 +45,8 @@ type controlResponse struct {
 	Note   json.RawMessage `json:"note,omitempty"`
 
 	Retiring bool `json:"retiring,omitempty"` // the node is not yet ready to be removed
+
+	CrashVote crashVote `json:"crash_vote,omitempty"`
 }
 
 const (
@@ -83,7 +88,7 @@ func (n *Node) handleControl(request *controlRequest, from peer.Party) controlRe
 		return controlResponse{Report: n.report(from)}
 	case verbReadmit:
 		return controlResponse{Error: toOpsError(n.members.readmit(ctx, from))}
-	case verbRemove, verbRetire, verbNote, verbAsk:
+	case verbRemove, verbRetire, verbNote, verbAsk, verbCrashPoll:
 		if n.members.isNonMember(from.ServerID()) || from.Cluster != n.identity.Load().Cluster {
 			return controlResponse{Error: ops.Errorf(ops.Unauthorized, "node %s is not a member of the cluster", from.NodeID)}
 		}
@@ -100,6 +105,8 @@ func (n *Node) handleMemberControl(ctx context.Context, request *controlRequest)
 		return controlResponse{Note: n.ownNote()}
 	case verbAsk:
 		return controlResponse{Note: n.respondTo(ctx, request.Question)}
+	case verbCrashPoll:
+		return controlResponse{CrashVote: n.elections.vote(request.CrashPoll)}
 	case verbRetire:
 		return controlResponse{Retiring: !n.retireSelf()}
 	}

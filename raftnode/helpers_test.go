@@ -105,9 +105,12 @@ type cluster struct {
 }
 
 // newCluster prepares nodes and starts none.
-func newCluster(t *testing.T, change func(*Config)) *cluster {
+func newCluster(t *testing.T, change func(*Config)) *cluster { return newClusterOf(t, 3, change) }
+
+// newClusterOf is newCluster with a given number of nodes.
+func newClusterOf(t *testing.T, size int, change func(*Config)) *cluster {
 	simtime.AddLatency(t)
-	c := &cluster{t: t, configs: make([]Config, 3), nodes: make([]*Node, 3)}
+	c := &cluster{t: t, configs: make([]Config, size), nodes: make([]*Node, size)}
 	var peers []Peer
 	for i := range c.configs {
 		c.configs[i] = testConfig(t, fmt.Sprintf("n%d", i+1))

@@ -37,6 +37,7 @@ type Node struct {
 	repair     *repair
 	divergence *divergence
 	forwarding *forwarding
+	elections  *earlyElections
 
 	lock            *datadir.Lock // exclusive lock on the data directory
 	throttle        writeThrottle
@@ -96,6 +97,7 @@ func newNode(config Config) *Node {
 	n.repair = &repair{core: c, members: n.members}
 	n.divergence = &divergence{core: c, members: n.members}
 	n.forwarding = &forwarding{core: c, leadership: n.leadership}
+	n.elections = newEarlyElections(c, n.leadership, n.members)
 	return n
 }
 
@@ -271,7 +273,7 @@ func (n *Node) heartbeatNeedsMainLoop(term uint64) bool {
 
 // start begins accepting connections on the raft port, and starts the node's background goroutines.
 func (n *Node) start() {
-	n.network.Handle(peer.KindRaft, n.transport.Serve)
+	n.network.Handle(peer.KindRaft, n.elections.serveRaft)
 	n.network.Handle(peer.KindTerm, func(conn net.Conn, _ peer.Party) { peer.ServeTerms(conn, n.log.Term) })
 	n.network.Handle(peer.KindForward, n.forwarding.serveForwarded)
 	n.network.Handle(peer.KindControl, n.serveControl)
@@ -284,6 +286,7 @@ func (n *Node) start() {
 	n.spawn(n.eraseRegularly)
 	n.spawn(n.health.monitor)
 	n.spawn(n.members.probeLeader)
+	n.spawn(n.elections.watchLeader)
 	n.spawn(n.flushState)
 	n.spawn(n.divergence.verifyCheckpoints)
 	n.spawn(n.clocks.persistSettledClock)

@@ -18,6 +18,7 @@ func setTimeouts(c *Config, timeout time.Duration) {
 	c.HeartbeatTimeout = timeout
 	c.ElectionTimeout = timeout
 	c.LeaderLeaseTimeout = timeout
+	c.disableEarlyElections = timeout >= steadyTimeout // an early election would compete with the referee or the test
 }
 
 // steady is the default of the tests' nodes.

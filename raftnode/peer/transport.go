@@ -118,12 +118,23 @@ func (t *Transport) Speak() { t.layer.unmute() }
 func (t *Transport) IsMute() bool { return t.layer.isMute() }
 
 // Stand makes the local raft start an election at once, by delivering the TimeoutNow RPC of a leadership transfer.
-func (t *Transport) Stand() {
-	rpc := raft.RPC{
+func (t *Transport) Stand() { t.deliver(timeoutNowRPC()) }
+
+// TryStand is Stand without waiting. It does nothing and returns false unless raft's main loop is idle.
+func (t *Transport) TryStand() bool {
+	select {
+	case t.consumer <- timeoutNowRPC():
+		return true
+	default:
+		return false
+	}
+}
+
+func timeoutNowRPC() raft.RPC {
+	return raft.RPC{
 		Command:  &raft.TimeoutNowRequest{ProtocolVersion: raft.ProtocolVersionMax},
 		RespChan: make(chan raft.RPCResponse, 1),
 	}
-	t.deliver(rpc)
 }
 
 // HaveStand sends a TimeoutNow RPC to another node, which makes it start an election at once.

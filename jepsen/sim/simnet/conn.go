@@ -20,6 +20,7 @@ type conn struct {
 	local, remote netip.AddrPort
 	in            *stream // what this end reads
 	peer          *conn
+	isDialer      bool // this end opened the connection
 
 	mu            sync.Mutex // guards what this end sends
 	random        *rand.Rand

@@ -2,6 +2,7 @@ package simnet
 
 import (
 	"context"
+	"errors"
 	"math/rand/v2"
 	"net"
 	"net/netip"
@@ -25,7 +26,7 @@ type Host struct {
 
 var _ hostnet.Network = (*Host)(nil)
 
-// Stop ends the process. Its system closes its sockets.
+// Stop ends the process. Its system closes its sockets, and refuses new connections with ECONNREFUSED.
 func (h *Host) Stop() {
 	for _, c := range h.stop(false) {
 		_ = c.Close() // it never fails
@@ -90,8 +91,8 @@ func (h *Host) Dial(ctx context.Context, addr string) (net.Conn, error) {
 		case <-h.stopped:
 			return nil, dialError(to, net.ErrClosed)
 		}
-		if getsThrough {
-			return h.connect(to)
+		if c, err := h.connect(to, getsThrough); !errors.Is(err, errNoResponse) {
+			return c, err
 		}
 	}
 }
@@ -105,23 +106,40 @@ const (
 	ephemeralPorts     = 1 << 15
 )
 
-// connect makes a connection to the listener at an address, if there is one.
-func (h *Host) connect(to netip.AddrPort) (net.Conn, error) {
+var (
+	errRefused    = os.NewSyscallError("connect", syscall.ECONNREFUSED)
+	errNoResponse = errors.New("no response") // Dial tries again
+)
+
+// connect makes a connection to the listener at an address, if there is one. getsThrough is false if the first packet or its response was lost.
+func (h *Host) connect(to netip.AddrPort, getsThrough bool) (net.Conn, error) {
 	nw := h.network
 	nw.mu.Lock()
 	defer nw.mu.Unlock()
 	if h.isStopped() {
 		return nil, dialError(to, net.ErrClosed)
 	}
+	if nw.rejects(h.ip, to) {
+		return nil, dialError(to, errRefused)
+	}
+	// Peers take a refusal as evidence that a process has ended. A machine that lost its power during the handshake is therefore silent,
+	// and so is a listener whose backlog is full, as on Linux.
 	other := nw.hosts[to.Addr()]
+	if !getsThrough || other.isOff {
+		return nil, errNoResponse
+	}
 	l := other.listeners[to.Port()]
-	if other.isStopped() || l == nil || l.isPaused || len(l.backlog) == cap(l.backlog) {
-		return nil, dialError(to, os.NewSyscallError("connect", syscall.ECONNREFUSED))
+	if other.isStopped() || l == nil || l.isPaused {
+		return nil, dialError(to, errRefused)
+	}
+	if len(l.backlog) == cap(l.backlog) {
+		return nil, errNoResponse
 	}
 	nw.made++
 	from := netip.AddrPortFrom(h.ip, uint16(firstEphemeralPort+nw.made%ephemeralPorts))
 	here := newConn(h, from, to, 2*nw.made)
 	there := newConn(other, to, from, 2*nw.made+1)
+	here.isDialer = true
 	here.peer = there
 	there.peer = here
 	nw.conns = append(nw.conns, here, there)

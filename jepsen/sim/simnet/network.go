@@ -19,6 +19,8 @@ type Network struct {
 	links map[[2]netip.Addr]*Link
 	conns []*conn // both ends, in the order in which they were made
 	made  uint64  // connections so far
+
+	firewalls []*firewall
 }
 
 // Link is one direction between two machines.

@@ -143,3 +143,74 @@ func TestStrayRequestArrivesAfterItsSenderHasFailed(t *testing.T) {
 		require.Greater(t, time.Since(began), failed)
 	})
 }
+
+// dial tries to connect for a second.
+func dial(t *testing.T, from *Host, addr string) error {
+	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+	defer cancel()
+	_, err := from.Dial(ctx, addr)
+	return err
+}
+
+func TestKilledProcessClosesIdleConnectionsAndRefusesNewOnes(t *testing.T) {
+	withPair(t, func(t *testing.T, p *pair) {
+		p.server.Stop()
+		_, err := p.near.Read(make([]byte, 1))
+		require.ErrorIs(t, err, io.EOF)
+		require.ErrorIs(t, dial(t, p.client, serverAddr), syscall.ECONNREFUSED)
+	})
+}
+
+func TestCutHidesAKilledProcess(t *testing.T) {
+	withPair(t, func(t *testing.T, p *pair) {
+		p.Change(serverIP, clientIP, func(l *Link) { l.Cuts++ })
+		p.server.Stop()
+		_, err := receive(p.near)
+		require.ErrorIs(t, err, os.ErrDeadlineExceeded)
+		require.ErrorIs(t, dial(t, p.client, serverAddr), context.DeadlineExceeded)
+	})
+}
+
+func TestPowerLossDuringTheHandshakeIsSilent(t *testing.T) {
+	withPair(t, func(t *testing.T, p *pair) {
+		time.AfterFunc(minDelay, p.server.PowerOff)
+		require.ErrorIs(t, dial(t, p.client, serverAddr), context.DeadlineExceeded)
+	})
+}
+
+func TestFullBacklogIsSilent(t *testing.T) {
+	withPair(t, func(t *testing.T, p *pair) {
+		for range maxBacklog {
+			require.NoError(t, dial(t, p.client, serverAddr))
+		}
+		require.ErrorIs(t, dial(t, p.client, serverAddr), context.DeadlineExceeded)
+	})
+}
+
+func TestFirewallResetsAndRefusesUntilItIsHealed(t *testing.T) {
+	withPair(t, func(t *testing.T, p *pair) {
+		heal := p.Reject(Rule{From: clientIP, To: serverIP})
+		healOverlap := p.Reject(Rule{From: clientIP, To: serverIP, Port: 9092})
+		for _, end := range []net.Conn{p.near, p.far} {
+			_, err := receive(end)
+			require.ErrorIs(t, err, syscall.ECONNRESET)
+		}
+		heal()
+		heal()
+		require.ErrorIs(t, dial(t, p.client, serverAddr), syscall.ECONNREFUSED)
+		healOverlap()
+		require.NoError(t, dial(t, p.client, serverAddr))
+	})
+}
+
+func TestFirewallSparesOtherPortsAndTheOtherDirection(t *testing.T) {
+	withPair(t, func(t *testing.T, p *pair) {
+		p.Reject(Rule{From: clientIP, To: serverIP, Port: 9093}, Rule{From: serverIP, To: clientIP})
+		require.NoError(t, dial(t, p.client, serverAddr))
+		send(t, p.far, "response")
+		p.far.Close()
+		text, err := receive(p.near)
+		require.NoError(t, err)
+		require.Equal(t, "response", text)
+	})
+}

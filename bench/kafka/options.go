@@ -6,7 +6,8 @@
 // --kafka SCRIPT compares with Apache Kafka. The repository's script is test/e2e/kafka/peer, and another one must do the same.
 // `SCRIPT start DIR PORT 1|3` takes two ports a broker from PORT on, prints the
 // brokers' addresses and leaves their process ids in DIR/*.pid. `SCRIPT stop DIR` ends them.
-// It runs `java` with the broker's properties as the last argument.
+// Only failover needs `SCRIPT revive DIR NUMBER`, which starts a killed broker again.
+// The script runs `java` with the broker's properties as the last argument.
 // `SCRIPT tool CLASS ARGS...` runs one of Kafka's programs, or a Java source file with their class path.
 // `SCRIPT classpath` prints that class path, with Kafka Connect; only tables-backlog needs it, and names the release in KAFKA_VERSION.
 // `start` takes a broker's heap in MiB from PEER_HEAP, and more lines of its server.properties from PEER_CONF.
@@ -46,10 +47,14 @@ type Options struct {
 
 	MirrorMaker string // its Java class path; optional
 
-	// The remaining options change the selected rows of the matrix.
+	// These options change the selected rows of the matrix.
 	ProducerConfig []string // KEY=VALUE settings of the producers
 	TopicConfig    []string // KEY=VALUE configs of the topic
 	Producers      int      // how many of a row's 60 producers run; 0 is the row's default
+
+	// The remaining options change the failover workloads.
+	Kills        int      // trials of each scenario; 0 is the scenario's default
+	ClientConfig []string // LIBRARY:KEY=VALUE settings of the clients
 }
 
 // AddFlags binds all options but Quick and Baseline to flags.
@@ -68,6 +73,9 @@ func (o *Options) AddFlags(flags *pflag.FlagSet) {
 		flags.StringArrayVar(&o.TopicConfig, "topic-config", nil, "`KEY=VALUE` for the topic of the matrix, repeatable")
 		flags.IntVar(&o.Producers, "producers", 0,
 			"run this `number` of the 60 producers in a row of the matrix, a multiple of 3 (default: as many as two cores can carry)")
+		flags.IntVar(&o.Kills, "kills", 0, "`number` of trials in each scenario of failover (default: 10, and fewer for the variants)")
+		flags.StringArrayVar(&o.ClientConfig, "client-config", nil,
+			"`LIBRARY:KEY=VALUE` for the clients of failover, repeatable; LIBRARY is java, librdkafka, franz-go or sarama")
 	}
 	flags.StringVar(&o.Objects, "objects", "", "`directory` for the bucket's objects, up to 12 GB (default: shared memory, or the temporary directory)")
 	flags.BoolVar(&o.Keep, "keep", false, "keep the brokers' logs")
@@ -88,14 +96,15 @@ func (o Options) resolve() (options, error) {
 		return options{}, fmt.Errorf("--charts: %s is not a directory", o.Charts)
 	}
 	matrix := matrixOptions{producerConfig: o.ProducerConfig, topicConfig: o.TopicConfig, producers: o.Producers}
-	if err := matrix.validate(); err != nil {
+	failover := failoverOptions{kills: o.Kills, clientConfig: o.ClientConfig}
+	if err := errors.Join(matrix.validate(), failover.validate()); err != nil {
 		return options{}, err
 	}
 	works, err := o.selectWorks()
 	return options{
 		kafka: o.Script, binary: o.Binary, baseline: o.Baseline, works: works, quick: o.Quick, duration: o.Duration,
 		profiles: o.Profiles, charts: o.Charts, objects: cmp.Or(o.Objects, objectsDirectory()), keep: o.Keep, flags: strings.Fields(o.Serve),
-		mirrorMaker: o.MirrorMaker, matrix: matrix,
+		mirrorMaker: o.MirrorMaker, matrix: matrix, failover: failover,
 	}, err
 }
 
@@ -115,6 +124,7 @@ type options struct {
 
 	mirrorMaker string // class path
 	matrix      matrixOptions
+	failover    failoverOptions
 }
 
 // Run measures the selected workloads and logs its progress to stderr. A failed workload does not stop

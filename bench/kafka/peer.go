@@ -35,6 +35,8 @@ type peer struct {
 	dial func(ctx context.Context, zone, addr string) (net.Conn, error)
 	// bootstrap, if set, replaces addrs as the bootstrap address of new clients. It cannot be combined with dial.
 	bootstrap *bootstrap
+	// transport has options that every client needs, such as TLS.
+	transport []kgo.Opt
 
 	// The remaining fields are nil for Apache Kafka. The relay has only a bucket and a listener for profiles.
 	cluster    *localcluster.Cluster
@@ -88,6 +90,16 @@ func clientID(zone string) string {
 // client lives until the peer is closed, at the latest. It waits for new topics, which the
 // brokers of Apache Kafka learn of one after the other.
 func (p *peer) client(zone string, options ...kgo.Opt) (*kgo.Client, error) {
+	c, err := p.newClient(zone, options...)
+	if err == nil {
+		p.onClose(c.Close)
+	}
+	return c, err
+}
+
+// newClient is client for a caller that closes the client itself. It may be called concurrently.
+func (p *peer) newClient(zone string, options ...kgo.Opt) (*kgo.Client, error) {
+	options = slices.Concat(options, p.transport)
 	if p.dial != nil {
 		dial := func(ctx context.Context, _, addr string) (net.Conn, error) { return p.dial(ctx, zone, addr) }
 		options = append(options, kgo.Dialer(dial))
@@ -97,11 +109,7 @@ func (p *peer) client(zone string, options ...kgo.Opt) (*kgo.Client, error) {
 		seeds = []string{bootstrapAddr}
 		options = append(options, kgo.Dialer(p.bootstrap.dial))
 	}
-	c, err := kgo.NewClient(append(options, kgo.SeedBrokers(seeds...), kgo.ClientID(clientID(zone)), kgo.UnknownTopicRetries(-1))...)
-	if err == nil {
-		p.onClose(c.Close)
-	}
-	return c, err
+	return kgo.NewClient(append(options, kgo.SeedBrokers(seeds...), kgo.ClientID(clientID(zone)), kgo.UnknownTopicRetries(-1))...)
 }
 
 // route is a topic's diskless.latency. Apache Kafka ignores it.
@@ -149,7 +157,7 @@ func (p *peer) awaitMetadata(ctx context.Context, topics ...string) (err error) 
 }
 
 func (p *peer) awaitMetadataAt(ctx context.Context, addr string, topics []string) error {
-	c, err := kgo.NewClient(kgo.SeedBrokers(addr))
+	c, err := kgo.NewClient(append(slices.Clone(p.transport), kgo.SeedBrokers(addr))...)
 	if err != nil {
 		return err
 	}

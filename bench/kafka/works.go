@@ -93,7 +93,7 @@ func CheckoutWorks() *Works {
 		{name: "tables-memory", measure: tablesMemory, limit: 4 * time.Minute, extra: true, set: tablesSet},
 		{name: "tables-produce", measure: tablesProduce, limit: 4 * time.Minute, extra: true, set: tablesSet},
 		{name: "tables-files", measure: tablesFiles, limit: 3 * time.Minute, extra: true, set: tablesSet},
-	}, slices.Concat(panelWorks(), matrixWorks())...)}
+	}, slices.Concat(panelWorks(), matrixWorks(), failoverWorks())...)}
 }
 
 // releasedWorks are those of `cpnode bench`, in the order of the table.

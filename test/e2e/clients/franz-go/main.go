@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"runtime/debug"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -24,7 +25,7 @@ var (
 	began   = time.Now()
 	topic   = fmt.Sprintf("franz-go-%d", began.UnixNano())
 	group   = "readers-of-" + topic
-	seed    = kgo.SeedBrokers(os.Args[1])
+	seed    = kgo.SeedBrokers(strings.Split(os.Args[1], ",")...)
 	admin   = kadm.NewClient(client())
 	written = 0 // record n goes to partition n%4, has offset n/4, and is n ms younger than began
 )
@@ -43,6 +44,8 @@ func main() {
 		steady(args[1])
 	case args[0] == "rounds":
 		produceRounds(args[1:])
+	case args[0] == "failover":
+		serveFailover(args[1:])
 	case args[0] == "prepare":
 		prepareCompacted(args[1])
 	case args[0] == "prepare-source":

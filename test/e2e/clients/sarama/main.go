@@ -33,6 +33,10 @@ func main() {
 	if len(os.Args) > 4 && os.Args[2] == "rounds" {
 		produceRounds(os.Args[3:])
 	}
+	if len(os.Args) == 5 && os.Args[2] == "failover" {
+		serveFailover(os.Args[3:])
+		return
+	}
 	if len(os.Args) == 3 {
 		readCompacted(os.Args[2])
 		return

@@ -8,8 +8,6 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
-
-	"github.com/cpnode/cpnode/internal/base/sleep"
 )
 
 // dialStagger is the delay before the next address is tried in parallel. A host that is gone does not respond at all, so
@@ -23,7 +21,7 @@ type Dialed struct {
 }
 
 // DialAny connects to the node id at one of addrs, which are ordered by preference. Attempts start dialStagger apart,
-// and the first to complete its handshake wins. The handshake rejects any other node.
+// or as soon as the previous attempt has failed. The first to complete its handshake wins. The handshake rejects any other node.
 func (nw *Network) DialAny(ctx context.Context, id raft.ServerID, addrs []string, kind Kind) (Dialed, error) {
 	if len(addrs) == 0 {
 		return Dialed{}, fmt.Errorf("no address of node %s is known", NameOf(id))
@@ -37,29 +35,32 @@ func (nw *Network) DialAny(ctx context.Context, id raft.ServerID, addrs []string
 	// The channel is unbuffered, so each connection has exactly one owner: either the caller receives it, or its
 	// goroutine sees the cancellation and closes it.
 	results := make(chan result)
-	for i, addr := range addrs {
-		go func() {
-			r := result{Addr: addr}
-			if r.err = sleep.For(ctx, time.Duration(i)*dialStagger); r.err == nil {
-				r.Conn, _, r.err = nw.Dial(ctx, addr, kind, id)
+	attempt := func(addr string) {
+		r := result{Addr: addr}
+		r.Conn, _, r.err = nw.Dial(ctx, addr, kind, id)
+		select {
+		case results <- r:
+		case <-ctx.Done():
+			if r.err == nil {
+				r.Close()
 			}
-			select {
-			case results <- r:
-			case <-ctx.Done():
-				if r.err == nil {
-					r.Close()
-				}
-			}
-		}()
+		}
 	}
 	var errs []error
-	for range addrs {
+	for started := 0; len(errs) < len(addrs); {
+		var stagger <-chan time.Time
+		if started < len(addrs) {
+			go attempt(addrs[started])
+			started++
+			stagger = time.After(dialStagger)
+		}
 		select {
 		case r := <-results:
 			if r.err == nil {
 				return r.Dialed, nil
 			}
 			errs = append(errs, r.err)
+		case <-stagger:
 		case <-ctx.Done():
 			return Dialed{}, errors.Join(append(errs, ctx.Err())...)
 		}

@@ -114,7 +114,8 @@ func (r *Remote) Close() {
 	r.problem = errors.New("the connection to the control plane is closed")
 }
 
-// Ready returns nil while a node feeds this Remote. Otherwise the error says why none does, and what to do about it.
+// Ready returns nil while a node feeds this Remote, and for a second while it changes to another node. Otherwise the error says why no
+// node feeds it, and what to do about it.
 func (r *Remote) Ready() error {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -27,11 +27,16 @@ const (
 	reselectInterval = 5 * time.Second
 	// anonymousReportInterval is how often the broker reports its anonymous clients to the node.
 	anonymousReportInterval = 2 * time.Second
+	// failoverGrace is how long a Remote stays ready after its feed has ended, while the nodes are unreachable or have no leader. It
+	// outlasts most elections. Meanwhile the Remote looks for a node about every failoverRetry.
+	failoverGrace = time.Second
+	failoverRetry = 40 * time.Millisecond
 )
 
 // run keeps a feed open until ctx ends.
 func (r *Remote) run(ctx context.Context) {
-	for retry := 0; ; retry++ {
+	var graceEnds time.Time
+	for retry := 0; ; {
 		began := time.Now()
 		o, err := r.chooseNode(ctx)
 		if err == nil {
@@ -40,12 +45,22 @@ func (r *Remote) run(ctx context.Context) {
 		if ctx.Err() != nil {
 			return
 		}
+		// No node offers a feed during an election, so the crash of the leader must not count as a problem, or lengthen the pauses.
+		mayBeElection := errors.Is(err, errNotReady) || errors.Is(err, errUnreachable)
+		if mayBeElection && time.Now().Before(graceEnds) {
+			_ = sleep.For(ctx, backoff.Jitter(failoverRetry)) // the next round notices the end of ctx
+			continue
+		}
 		if err != nil {
 			r.setProblem(err)
-		} else if time.Since(began) > retryBackoff.Max {
-			retry = 0
+		} else {
+			graceEnds = time.Now().Add(failoverGrace)
+			if time.Since(began) > retryBackoff.Max {
+				retry = 0
+			}
 		}
-		_ = retryBackoff.Wait(ctx, retry) // the next round notices the end of ctx
+		_ = retryBackoff.Wait(ctx, retry) // as above
+		retry++
 	}
 }
 

@@ -101,6 +101,8 @@ func (f Fault) detail() string {
 	switch f.Kind {
 	case Cut, OneWay:
 		return ", to " + machineName(f.To)
+	case FalseCrash:
+		return fmt.Sprintf(", to %d nodes from %s on", f.Arg, machineName(f.To))
 	case KillAtLog, KillAtState, PowerAtLog, PowerAtState:
 		return fmt.Sprintf(", at write %d", f.Arg)
 	case SlowNet, SlowLog, Clock, WrongBoot, BucketSlow, BucketLags, LateApply:

@@ -103,6 +103,8 @@ func (n *nemesis) carryOut(ctx context.Context, f Fault) bool {
 		return n.alone(func() bool { return n.wipe(ctx, at, f) })
 	case RemoveAndJoin:
 		return n.alone(func() bool { return n.removeAndJoin(ctx, at, f) })
+	case FalseCrash:
+		n.feignCrash(ctx, at, f)
 	case Clock:
 		at.skew.Add(int64(ms(f.Arg)))
 		sleep.For(ctx, f.For)

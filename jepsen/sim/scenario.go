@@ -69,6 +69,7 @@ func Generate(seed uint64) *Scenario {
 	for range 4 + r.IntN(maxFaults-3) {
 		s.Faults = append(s.Faults, s.fault(r))
 	}
+	s.addFalseCrashes()
 	s.sortFaults()
 	return s
 }

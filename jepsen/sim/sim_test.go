@@ -74,5 +74,6 @@ func TestScenarios(t *testing.T) {
 			require.Equal(t, []Fault{f}, s.Only([]int{i}).Faults)
 		}
 	}
-	require.Len(t, kinds, len(weights))
+	require.Contains(t, kinds, FalseCrash)
+	require.Len(t, kinds, len(weights)+1)
 }

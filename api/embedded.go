@@ -54,6 +54,7 @@ type Node interface {
 	Notes(ctx context.Context) map[string]json.RawMessage
 	MarkedBefore(ms int64) int64
 	Leading() bool
+	ConfirmLeadership(ctx context.Context) error
 	Staleness() time.Duration
 	Lineage() store.Lineage
 	Now() time.Time

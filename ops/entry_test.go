@@ -76,6 +76,7 @@ func sampleCommands() []Command {
 		&setEventHistory{events: 100_000},
 		&setClock{clockMs: 1_700_000_000_000},
 		&advanceBroker{brokerID: 3, rows: 90},
+		&recordBrokerSilence{[]BrokerSilence{{3, 40, 900, 2}, {2_000_041, 41, 0, 0}}},
 		&requestCommand[AlterPartitionRequest, *AlterPartitionResponse, *AlterPartitionRequest]{AlterPartitionRequest{TopicID: idA, Partition: 1, BrokerID: 2, LeaderEpoch: 3, PartitionEpoch: 4, NewISR: []ISRMember{{2, 5}, {math.MaxInt32, math.MaxInt64}}}},
 		&requestCommand[BeginSwitchRequest, *BeginSwitchResponse, *BeginSwitchRequest]{BeginSwitchRequest{idA}},
 		&heartbeat{unfenceBroker{brokerID: 3, epoch: 4, rows: 91}},

@@ -426,6 +426,8 @@ func init() {
 		"Record that the unneeded files of an Iceberg table are deleted, or take it out of the trash.")
 	internal[recordTableGlue]("record-table-glue", baseLevel,
 		"Record what AWS Glue has of an Iceberg table.")
+	internal[recordBrokerSilence]("record-broker-silence", BrokerSilenceLevel,
+		"Record for how long leaders have had no heartbeat from brokers.")
 	internal[advanceBroker]("advance-broker", baseLevel,
 		"Continue a broker state change across its partitions.")
 }

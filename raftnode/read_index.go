@@ -52,6 +52,13 @@ func newConfirmer(n *Node, confirm confirmFunc) *confirmer {
 	return &confirmer{node: n, confirm: confirm, wake: make(chan struct{}, 1), askers: map[raft.ServerID]*peer.Asker{}}
 }
 
+// ConfirmLeadership returns nil once a quorum has confirmed that this node was the leader at some moment after the call began. Unlike a
+// linearizable read, it does not wait for the state.
+func (n *Node) ConfirmLeadership(ctx context.Context) error {
+	_, err := n.confirmer.awaitRound(ctx)
+	return err
+}
+
 // awaitRound waits for a round that begins after this call, and returns it. The round is only valid if the error is nil.
 func (c *confirmer) awaitRound(ctx context.Context) (*readIndexRound, error) {
 	r := c.join()

@@ -19,6 +19,17 @@ func (tx *WriteTx) PutBroker(id int32, b Broker) error {
 	return writeRow(tx, &tx.brokers, id, b)
 }
 
+// SetBrokerSilence stores a broker's silence, and raises its version. Watchers get no event, because they do not see the silence. It does
+// nothing if the broker is not registered.
+func (tx *WriteTx) SetBrokerSilence(id int32, ms int64) error {
+	b, exists, err := tx.Broker(id)
+	if err != nil || !exists {
+		return err
+	}
+	b.Silence = Silence{Ms: ms, Version: b.Silence.Version + 1}
+	return writeRow(tx, &tx.brokers, id, b)
+}
+
 // brokerRef returns the event reference for a broker. If the row is to be removed, the reference carries a copy of it,
 // because the event cannot read it back later.
 func brokerRef(id int32, b *Broker) rowRef {

@@ -33,6 +33,9 @@ func brokerValues(key, payload []byte) (values, error) {
 	if b.Transient {
 		v["transient"] = true
 	}
+	if b.Silence != (Silence{}) {
+		v["silence"] = values{"ms": b.Silence.Ms, "version": b.Silence.Version}
+	}
 	if b.Walk.Kind != WalkNone {
 		next := b.Walk.Next
 		v["walk"] = values{"kind": b.Walk.Kind.String(), "next_topic_id": next.Topic.String(), "next_partition": next.Partition}

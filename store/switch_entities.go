@@ -19,6 +19,14 @@ type Broker struct {
 	// Transient marks a cpnode broker that is not a control plane node; NodeID is then its name. It has a row only
 	// while it is in service.
 	Transient bool
+	// Silence is zero until a leader records it.
+	Silence Silence
+}
+
+// Silence records for how long successive leaders have had no heartbeat from a broker.
+type Silence struct {
+	Ms      int64
+	Version int64 // increases with each write of Ms
 }
 
 // KeepsReplicas reports whether the broker can host replicas: it is not fenced, and is not one of cpnode's own brokers.

@@ -16,13 +16,17 @@ func appendBroker(b []byte, v *Broker) []byte {
 	if v.Walk.Kind != WalkNone {
 		b = appendLogKey(b, v.Walk.Next)
 	}
-	if v.NodeID != "" { // omitted otherwise, so that the row stays as earlier releases wrote it
+	hasSilence := v.Silence != Silence{}
+	if v.NodeID != "" || hasSilence { // omitted otherwise, so that the row stays as earlier releases wrote it
 		b = appendString(b, v.NodeID)
-		if v.TLSEndpoint != "" || v.Transient {
+		if v.TLSEndpoint != "" || v.Transient || hasSilence {
 			b = appendString(b, v.TLSEndpoint)
 		}
-		if v.Transient {
-			b = appendBool(b, true)
+		if v.Transient || hasSilence {
+			b = appendBool(b, v.Transient)
+		}
+		if hasSilence {
+			b = appendInts(b, v.Silence.Ms, v.Silence.Version)
 		}
 	}
 	return b
@@ -53,6 +57,9 @@ func decodeBroker(key, payload []byte) (Broker, error) {
 	}
 	if len(r.buf) > 0 {
 		v.Transient = r.byte() == 1
+	}
+	if len(r.buf) > 0 {
+		v.Silence = Silence{Ms: r.int(), Version: r.int()}
 	}
 	return v, r.done(bucketBrokers, key)
 }

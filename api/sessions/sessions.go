@@ -26,6 +26,8 @@ type Node interface {
 	// Leading reports whether the node can still act as the leader. The context of Run is not enough, because it does not end
 	// while the node's disk hangs, even if the other nodes have long elected a new leader.
 	Leading() bool
+	// ConfirmLeadership returns nil if no other leader had been elected when the call began.
+	ConfirmLeadership(ctx context.Context) error
 }
 
 // Config configures Sessions. Only Timeout is required.
@@ -60,6 +62,10 @@ type Sessions struct {
 	lost    []lostBroker      // oldest first
 	// isReconciled says that brokers has been compared with the state in this term.
 	isReconciled bool
+	// run increases whenever Run starts or ends.
+	run uint64
+	// markedSilent has the brokers whose silence this node has proposed, and has not cleared since. It outlasts a term, as a proposal can.
+	markedSilent map[int32]bool
 }
 
 // session is the leader's in-memory state for one broker.
@@ -69,6 +75,8 @@ type session struct {
 	// events is the value of Node.Events at which the broker was last confirmed to be unfenced with this epoch. While that
 	// counter is unchanged, the confirmation still holds.
 	events uint64
+	// isInherited means that the session is from before this term, and that this leader has had no heartbeat for it.
+	isInherited bool
 	// transientName is set for a broker without disks.
 	transientName string
 	// release is from the first heartbeat, and nil until then.
@@ -100,7 +108,7 @@ func New(node Node, config Config) *Sessions {
 	if config.Logger == nil {
 		config.Logger = slog.New(slog.DiscardHandler)
 	}
-	s := &Sessions{node: node, config: config}
+	s := &Sessions{node: node, config: config, markedSilent: map[int32]bool{}}
 	s.metrics = newMetrics(s, config.Registerer)
 	return s
 }
@@ -110,7 +118,7 @@ func New(node Node, config Config) *Sessions {
 func (s *Sessions) Heartbeat(
 	ctx context.Context, r *ops.BrokerHeartbeatRequest,
 ) (response *ops.BrokerHeartbeatResponse, index uint64, err error) {
-	if s.renewSession(r) && s.node.Leading() {
+	if s.renewSession(r) && s.node.ConfirmLeadership(ctx) == nil {
 		s.metrics.memory.Inc()
 		response = &ops.BrokerHeartbeatResponse{
 			Error:       ops.None,
@@ -134,6 +142,9 @@ func (s *Sessions) Heartbeat(
 		response.SessionMs = s.config.Timeout.Milliseconds()
 		response.InlineShare = s.inlineShare(r)
 		confirmed.transientName = s.transientName(ctx, r.BrokerID)
+		if err := s.clearSilence(ctx, r.BrokerID, confirmed); err != nil {
+			return nil, 0, err
+		}
 		s.storeSession(r.BrokerID, confirmed)
 	}
 	return response, result.Index, nil
@@ -149,20 +160,22 @@ func (s *Sessions) renewSession(r *ops.BrokerHeartbeatRequest) bool {
 		return false
 	}
 	known.lastHeartbeat = s.config.Clock.Now()
+	known.isInherited = false
 	known.recordReport(r)
 	s.brokers[r.BrokerID] = known
 	return known.events == s.node.Events()
 }
 
-// storeSession saves a session that was just confirmed against the state. It does nothing if Run is not running.
-func (s *Sessions) storeSession(id int32, confirmed session) {
+// storeSession saves a session that was just confirmed against the state. It saves nothing if Run is not running.
+// It returns the current value of s.run.
+func (s *Sessions) storeSession(id int32, confirmed session) (run uint64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.brokers == nil {
-		return
+	if s.brokers != nil {
+		confirmed.lastHeartbeat = s.config.Clock.Now()
+		s.brokers[id] = confirmed
 	}
-	confirmed.lastHeartbeat = s.config.Clock.Now()
-	s.brokers[id] = confirmed
+	return s.run
 }
 
 // MergeLagMs returns the longest merge lag that an unfenced broker reports. It returns 0 unless this node is the leader.
@@ -228,16 +241,24 @@ func (s *Sessions) reset(brokers map[int32]session) {
 	s.brokers = brokers
 	s.lost = nil
 	s.isReconciled = false
+	s.run++
 }
 
-// fenceExpired fences the brokers whose sessions have expired. It stops at the first error, and leaves the rest to the next
-// check.
+// fenceExpired fences the brokers whose sessions have expired, and records the silence of inherited sessions. It stops at the
+// first error, and leaves the rest to the next check.
 func (s *Sessions) fenceExpired(ctx context.Context) error {
 	if !s.node.Leading() {
 		return nil
 	}
+	s.mu.Lock()
+	inherits := !s.isReconciled
+	s.mu.Unlock()
+	read := raftnode.ReadOptions{Level: raftnode.Stale}
+	if inherits { // a stale read could show a silence that has been cleared
+		read.Level = raftnode.Linearizable
+	}
 	var expired []ops.FenceSilentBroker
-	_, err := s.node.View(ctx, raftnode.ReadOptions{Level: raftnode.Stale}, func(tx *store.ReadTx) (err error) {
+	_, err := s.node.View(ctx, read, func(tx *store.ReadTx) (err error) {
 		if err := s.pruneLost(tx); err != nil {
 			return err
 		}
@@ -249,7 +270,10 @@ func (s *Sessions) fenceExpired(ctx context.Context) error {
 			err = s.fence(ctx, &expired[i])
 		}
 	}
-	return err
+	if err != nil || inherits {
+		return err
+	}
+	return s.recordSilence(ctx)
 }
 
 // reconcileSessions compares the sessions with the brokers in the state, and returns a fencing request for each expired
@@ -266,6 +290,8 @@ func (s *Sessions) reconcileSessions(tx *store.ReadTx) (expired []ops.FenceSilen
 		switch {
 		case b.Fenced:
 			return true
+		case !ok && !s.isReconciled:
+			known = inheritSession(b, now)
 		case !ok || known.epoch != b.Epoch:
 			known = session{epoch: b.Epoch, lastHeartbeat: now}
 		case now.Sub(known.lastHeartbeat) > s.config.Timeout:
@@ -281,6 +307,7 @@ func (s *Sessions) reconcileSessions(tx *store.ReadTx) (expired []ops.FenceSilen
 	// incomplete and must not be used.
 	if err == nil {
 		maps.DeleteFunc(s.brokers, func(id int32, _ session) bool { return !live[id] })
+		maps.DeleteFunc(s.markedSilent, func(id int32, _ bool) bool { _, hasRow := live[id]; return !hasRow })
 		s.isReconciled = true
 	}
 	return expired, err

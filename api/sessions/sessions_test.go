@@ -202,7 +202,7 @@ func TestSilentBrokerIsFenced(t *testing.T) {
 	require.Equal(t, []int32{1, 2}, r.ISR)
 }
 
-// Who begins to lead gives every broker a whole session.
+// A new leader gives a whole session to a broker from which the previous leader has heard.
 func TestNewLeaderBeginsAnew(t *testing.T) {
 	c := newCluster(t)
 	stop := c.lead()

@@ -107,6 +107,7 @@ func recordLevel(t *testing.T) {
 	proposeMoves(t, nodes)
 	proposeShares(t, nodes)
 	proposeTableMark(t, nodes)
+	proposeSilence(t, nodes)
 	propose(t, nodes, &ops.UpdateArchive{State: store.ArchiveOwned, Claim: 1, Floor: 0})
 	proposeHolds(t, nodes, clock.Load())
 	propose(t, nodes, &ops.SetClock{ClockMs: clock.Load() - 1000})
@@ -152,6 +153,16 @@ func proposeHolds(t *testing.T, nodes []embeddedNode, now int64) {
 		{ops.UpdateHolds{NowMs: now, Until: now + 1000}, 0},
 	} {
 		require.Equal(t, ops.HoldsUpdated{Released: step.released}, propose(t, nodes, &step.update))
+	}
+}
+
+// proposeSilence records a broker's silence, clears it, and records it again.
+func proposeSilence(t *testing.T, nodes []embeddedNode) {
+	b := propose(t, nodes, &ops.RegisterNodeBrokerRequest{NodeID: "silent", IncarnationID: "recorded",
+		Endpoints: []string{"silent:9092"}, Transient: true}).(*ops.RegisterNodeBrokerResponse)
+	for version, ms := range []int64{900, 0, 1800} {
+		silence := ops.BrokerSilence{BrokerID: b.BrokerID, BrokerEpoch: b.BrokerEpoch, SilentMs: ms, Version: int64(version)}
+		require.Equal(t, ops.BrokerSilenceRecorded{Brokers: 1}, propose(t, nodes, &ops.RecordBrokerSilence{Brokers: []ops.BrokerSilence{silence}}))
 	}
 }
 

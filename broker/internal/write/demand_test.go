@@ -37,6 +37,8 @@ func (*sharing) Events() uint64 { return 0 }
 
 func (*sharing) Leading() bool { return true }
 
+func (*sharing) ConfirmLeadership(context.Context) error { return nil }
+
 func (*sharing) Propose(context.Context, ops.Write) (raftnode.Result, error) {
 	return raftnode.Result{Answer: &ops.BrokerHeartbeatResponse{Error: ops.None}}, nil
 }

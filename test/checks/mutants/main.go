@@ -12,7 +12,7 @@ import (
 
 var mutations = slices.Concat(nodeMutations, tierMutations, gateMutations, groupMutations, trashMutations, epochMutations, accessMutations, inlineMutations, portMutations, readMutations,
 	recordMutations, mergeMutations, compactionMutations, transactionMutations, transactionReadMutations, transactionPortMutations, storeHealthMutations, remoteMutations,
-	registryMutations, drainMutations, shareMutations, icebergMutations)
+	registryMutations, drainMutations, shareMutations, icebergMutations, electionMutations)
 
 func main() { mutation.Main(mutations, 2) }
 

@@ -1,11 +1,20 @@
 package ops
 
-import "github.com/cpnode/cpnode/store"
+import (
+	"cmp"
+
+	"github.com/cpnode/cpnode/store"
+)
 
 // FenceBrokerRequest removes a broker from every ISR that has another live member, and elects new leaders for its
 // partitions. The last member stays in the ISR, and the partition has no leader. The broker's next heartbeat unfences it.
+//
+// A node's broker also loses its epoch, so that it cannot return to service without noticing that it was fenced. Its heartbeats fail
+// with `STALE_BROKER_EPOCH` until it registers again.
 type FenceBrokerRequest struct {
-	BrokerID int32 `json:"broker_id"`
+	BrokerID    int32 `json:"broker_id"`
+	BrokerEpoch int64 `json:"broker_epoch,omitzero" default:"0" min:"0" doc:"Fence the broker only if it still has this epoch; 0 = any epoch."`
+	Crashed     bool  `json:"crashed,omitzero" default:"false" doc:"The broker's process has ended, which the cluster status then reports. Requires broker_epoch."`
 }
 
 // FenceBrokerResponse is returned once all of the broker's partitions have been updated.
@@ -13,12 +22,17 @@ type FenceBrokerResponse struct {
 	Error Code `json:"error"`
 }
 
-// Validate returns nil, because the struct tags express all rules of the request.
-func (*FenceBrokerRequest) Validate(Limits) error { return nil }
+// Validate requires the epoch of a crashed broker, because the broker may have restarted since the crash.
+func (r *FenceBrokerRequest) Validate(Limits) error {
+	if r.Crashed && r.BrokerEpoch == 0 {
+		return invalid("crashed", "requires broker_epoch")
+	}
+	return nil
+}
 
 // Begin returns steps whose entries each visit at most s.BrokerRows partitions.
 func (r *FenceBrokerRequest) Begin(s Settings) Steps {
-	return fenceSteps(fenceBroker{r.BrokerID, anyEpoch, s.BrokerRows})
+	return fenceSteps(fenceBroker{r.BrokerID, cmp.Or(r.BrokerEpoch, anyEpoch), s.BrokerRows})
 }
 
 // FenceSilentBroker fences a broker whose session has timed out, unless it has registered again since. Only the leader proposes
@@ -68,5 +82,9 @@ func (c *fenceBroker) decide(tx *store.ReadTx) (brokerDecision, error) {
 	}
 	b.Walk = newWalk(&b, store.WalkFence)
 	b.Fenced = true
-	return brokerDecision{code: None, changes: true, newRow: b}, nil
+	// A node's broker serves groups and share locks from memory, and other brokers claim them as soon as it is fenced. If a heartbeat
+	// could unfence the same epoch, the broker might never notice, and would keep serving them. The row's new epoch is the one that
+	// the broker gets when it registers again. A transient broker loses its whole row instead.
+	retiresEpoch := b.NodeID != "" && !b.Transient && rulesOf(tx).retiresFencedEpochs()
+	return brokerDecision{code: None, changes: true, newRow: b, newEpoch: retiresEpoch}, nil
 }

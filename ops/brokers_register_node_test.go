@@ -101,3 +101,21 @@ func TestRegisterTransientBroker(t *testing.T) {
 	_, code := n.do("register-node-broker", startMs, []byte(`{"node_id": "a", "incarnation_id": "x", "endpoints": [], "restarted": true}`))
 	require.Equal(t, ops.InvalidRequest, code)
 }
+
+func TestFencingRetiresTheEpochOfANodeBroker(t *testing.T) {
+	fencesEpoch := func(epoch int, want string) step {
+		request := fmt.Sprintf(`{"broker_id": 1000001, "broker_epoch": %d, "crashed": true}`, epoch)
+		return step{"fence-broker", request, fmt.Sprintf(`{"error": %q}`, want), 1}
+	}
+	n := newNode(t, ops.DefaultSettings())
+	n.level(ops.FastFencingLevel)
+	n.play(startMs,
+		registersNode("a", "x", 1_000_001, 1), heartbeats(1_000_001, 1),
+		fencesEpoch(1, "NONE"),
+		heartbeats(1_000_001, 1).wants(`{"error": "STALE_BROKER_EPOCH", "fenced": true, "session_ms": -1}`).logs(0),
+		registersNode("a", "x", 1_000_001, 2).logs(0), heartbeats(1_000_001, 2),
+		fencesEpoch(1, "STALE_BROKER_EPOCH").logs(0),
+		step{"fence-broker", `{"broker_id": 1000001, "crashed": true}`, "INVALID_REQUEST", 0},
+	)
+	require.False(t, n.broker(1_000_001).Fenced, "a late request spares the next epoch")
+}

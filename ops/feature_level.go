@@ -13,6 +13,10 @@ const FeatureLevel = 13
 // state of a lower level is only opened, replayed and raised, so code above this package can assume at least this level.
 const PreviousFeatureLevel = 12
 
+// FastFencingLevel is the first feature level at which a fencing retires the broker's epoch, and brokers fence a crashed broker
+// without waiting for its session to time out.
+const FastFencingLevel = 13
+
 // Supported returns nil if this release can open a state at the given feature level. Otherwise the error tells the operator what to do.
 func Supported(level uint64) error {
 	if level > FeatureLevel {

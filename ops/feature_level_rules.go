@@ -69,3 +69,6 @@ func (r rules) keepsTablePendingTimes() bool { return r >= 12 }
 
 // explainsTableGaps reports whether describe-table returns the times from which an upsert table concludes that records are missing.
 func (r rules) explainsTableGaps() bool { return r >= 12 }
+
+// retiresFencedEpochs reports whether the broker of a node gets a new epoch when it is fenced.
+func (r rules) retiresFencedEpochs() bool { return r >= FastFencingLevel }

@@ -183,6 +183,9 @@ func (m *Model) fenceBroker(r brokerID) (any, string) { return m.setFenced(r.ID,
 
 func (m *Model) unfenceBroker(r brokerID) (any, string) { return m.setFenced(r.ID, false), "" }
 
+// retiredEpochsLevel is the feature level from which the broker of a node loses its epoch when it is fenced.
+const retiredEpochsLevel = 13
+
 func (m *Model) setFenced(id int32, fenced bool) plainAnswer {
 	switch b := m.brokers[id]; {
 	case b == nil:
@@ -192,6 +195,10 @@ func (m *Model) setFenced(id int32, fenced bool) plainAnswer {
 		m.changed = true
 	case fenced && !b.fenced:
 		m.takeOut(id, false)
+		if b.node != "" && m.cfg.FeatureLevel >= retiredEpochsLevel {
+			m.lastEpoch++
+			b.epoch = m.lastEpoch
+		}
 	case !fenced && b.fenced:
 		m.unfence(id)
 	}

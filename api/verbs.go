@@ -55,6 +55,7 @@ func makeVerbs() map[string]*verb {
 		})
 	}
 	all["broker-heartbeat"].run = runHeartbeat
+	all["fence-broker"].run = runFenceBroker
 	all["get-files-to-delete"].run = runFilesToDelete
 	all["list-topics"].run = runListTopics
 	for _, v := range slices.Concat(adminVerbs, migrationVerbs) {
@@ -93,6 +94,16 @@ func runWrite(ctx context.Context, e *Embedded, req ops.Request, _ raftnode.Read
 func runHeartbeat(ctx context.Context, e *Embedded, req ops.Request, _ raftnode.ReadOptions) (any, Info, error) {
 	response, index, err := e.sessions.Heartbeat(ctx, req.(*ops.BrokerHeartbeatRequest))
 	return response, Info{Index: index}, err
+}
+
+// runFenceBroker passes the report of a crash to the leader's sessions, which remember the broker for the cluster status.
+func runFenceBroker(ctx context.Context, e *Embedded, req ops.Request, read raftnode.ReadOptions) (any, Info, error) {
+	r := req.(*ops.FenceBrokerRequest)
+	if !r.Crashed {
+		return runWrite(ctx, e, req, read)
+	}
+	result, err := e.sessions.FenceCrashed(ctx, r)
+	return result.Answer, Info{Index: result.Index}, err
 }
 
 // runFilesToDelete is get-files-to-delete with two safeguards that a query of the state cannot apply, because they read the clock.

@@ -247,7 +247,11 @@ func (c *consumerGroup) sessionOf(m *consumerMember) time.Duration {
 // startSession sets a member's deadline to the session timeout minus the silence that is stored for the member. A member that was silent
 // under earlier coordinators therefore gets only the rest of its session.
 func (c *consumerGroup) startSession(m *consumerMember) {
-	m.deadline = c.group.term.now().Add(c.sessionOf(m) - m.Silent)
+	session := c.sessionOf(m)
+	if m.unheard {
+		session = c.group.term.unheardTimeout(session)
+	}
+	m.deadline = c.group.term.now().Add(session - m.Silent)
 	c.group.scheduleCheck(m.deadline)
 }
 

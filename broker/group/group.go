@@ -302,6 +302,9 @@ func (m *member) matches(protocols []protocol) bool {
 func (g *group) rebalanceTimeout() (longest time.Duration) {
 	for _, m := range g.members {
 		longest = max(longest, m.rebalance)
+		if m.unheard {
+			longest = max(longest, m.silentSince.Add(g.term.unheardTimeout(0)).Sub(g.term.now()))
+		}
 	}
 	return longest
 }

@@ -102,6 +102,7 @@ type consumer struct {
 	leads      bool
 	members    []kmsg.JoinGroupResponseMember
 	assignment string
+	session    time.Duration // 0 is the default of the tests
 }
 
 func (h *cluster) consumer() *consumer {
@@ -117,7 +118,7 @@ func (h *cluster) static(instance string) *consumer {
 func (c *consumer) joinRequest() *kmsg.JoinGroupRequest {
 	r := kmsg.NewPtrJoinGroupRequest()
 	r.Version, r.Group, r.MemberID, r.InstanceID, r.ProtocolType = c.version, "g", c.id, c.instance, "consumer"
-	r.SessionTimeoutMillis, r.RebalanceTimeoutMillis = int32(session.Milliseconds()), int32(rebalance.Milliseconds())
+	r.SessionTimeoutMillis, r.RebalanceTimeoutMillis = int32(cmp.Or(c.session, session).Milliseconds()), int32(rebalance.Milliseconds())
 	for _, name := range c.protocols {
 		r.Protocols = append(r.Protocols, kmsg.JoinGroupRequestProtocol{Name: name, Metadata: []byte(c.metadata)})
 	}

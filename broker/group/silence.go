@@ -41,13 +41,21 @@ func silenceOnLoad(stored time.Duration, storedAtMs int64, session time.Duration
 	return stored + max(unserved, 0)
 }
 
+// unheardTimeout returns the timeout of a member that this coordinator has loaded, and has not heard from.
+//
+// The former coordinator may have been fenced while it was running, and may respond to the member's heartbeats until its own broker
+// session ends. Removing the member earlier would give its partitions a second owner.
+func (t *term) unheardTimeout(timeout time.Duration) time.Duration {
+	return max(timeout, time.Duration(t.plane.Settings().BrokerSessionMs)*time.Millisecond)
+}
+
 // resumeSession starts the session of a classic member that was loaded. The session is shortened by the member's silence. silenceDue
 // schedules the next write of the silence, which comes sooner if the stored state already has a silent member (silenceStored).
 func (g *group) resumeSession(m *member, silent time.Duration) {
 	now := g.term.now()
 	m.unheard = true
 	m.silentSince = now.Add(-silent)
-	m.deadline = now.Add(m.session - silent)
+	m.deadline = m.silentSince.Add(g.term.unheardTimeout(m.session))
 	g.silenceStored = g.silenceStored || silent > 0
 	g.silenceDue = now.Add(firstSilence)
 	if g.silenceStored {

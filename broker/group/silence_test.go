@@ -5,6 +5,9 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/cpnode/cpnode/ops"
 )
 
 // However often the coordinator changes, a dead member is removed after about one session of service.
@@ -42,6 +45,23 @@ func TestSilenceEndsWithAHeartbeat(t *testing.T) {
 	require.NoError(t, h.as(a).beat())
 	h.advance(session - time.Second)
 	require.NoError(t, h.as(b).beat())
+}
+
+// A coordinator that was fenced on false evidence responds to heartbeats until its broker session ends.
+func TestMemberIsNotRemovedWhileTheFormerCoordinatorMayServeIt(t *testing.T) {
+	h := newCluster(t)
+	heard, unheard := h.consumer(), h.consumer()
+	unheard.session = 6 * time.Second
+	h.gatherMore(heard, unheard)
+	brokerSession := time.Duration(ops.DefaultSettings().BrokerSessionMs) * time.Millisecond
+
+	h = h.next()
+	require.NoError(t, h.as(heard).beat())
+	h.advance(brokerSession - time.Second)
+	h.awaitStored()
+	require.NoError(t, h.as(heard).beat())
+	h.advance(time.Second)
+	require.Equal(t, kerr.RebalanceInProgress, h.as(heard).beat())
 }
 
 func (h *cluster) awaitStored() {

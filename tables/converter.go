@@ -17,6 +17,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/cpnode/cpnode/internal/base/sleep"
+	"github.com/cpnode/cpnode/internal/base/wake"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/registry/serde"
 	"github.com/cpnode/cpnode/store"
@@ -68,6 +69,8 @@ type Converter struct {
 	brokers   atomic.Pointer[[]string]
 	now       func() time.Time
 
+	brokersChanged wake.All
+
 	rows, undecoded, keyless, commits, failures, written prometheus.Counter
 }
 
@@ -112,7 +115,9 @@ func (c *Converter) Run(ctx context.Context) {
 		if err != nil { // the broker's readiness check reports an unavailable control plane
 			continue
 		}
-		c.brokers.Store(&listed.Brokers)
+		if before := c.brokers.Swap(&listed.Brokers); before != nil && !slices.Equal(*before, listed.Brokers) {
+			c.brokersChanged.Wake()
+		}
 		// Move each listed table from gone to stops. The tables left in gone were dropped or removed, so their followers stop.
 		gone := stops
 		stops = map[store.TableID]context.CancelFunc{}

@@ -97,15 +97,20 @@ func (f *follower) run(ctx context.Context) {
 // await sleeps for wait, but returns early if a shared read delivers the table's records, or if this broker's rank changes. The rank is the
 // broker's position in the order in which brokers take responsibility for the table.
 func (f *follower) await(ctx context.Context, wait time.Duration, rank int) {
-	until := time.Now().Add(wait)
-	for time.Now().Before(until) && f.rank(f.id) == rank {
-		select {
-		case <-ctx.Done():
+	due := time.After(wait)
+	for {
+		changed := f.brokersChanged.Next()
+		if f.rank(f.id) != rank {
 			return
-		case <-f.reading.wake:
-			return
-		case <-time.After(min(time.Until(until), listInterval)):
 		}
+		select {
+		case <-changed:
+			continue
+		case <-ctx.Done():
+		case <-f.reading.wake:
+		case <-due:
+		}
+		return
 	}
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/cpnode/cpnode/broker/internal/cluster"
 	"github.com/cpnode/cpnode/broker/internal/handover"
 	"github.com/cpnode/cpnode/broker/internal/iplimit"
+	"github.com/cpnode/cpnode/broker/internal/lifeline"
 	"github.com/cpnode/cpnode/broker/internal/link"
 	"github.com/cpnode/cpnode/broker/internal/listeneruse"
 	"github.com/cpnode/cpnode/broker/internal/memory"
@@ -54,6 +55,7 @@ type Broker struct {
 	ipLimiter  *iplimit.Limiter
 	peerKey    *peerlink.Key
 	peers      *link.Network
+	lifelines  *lifeline.Set
 	zones      zones.Map
 
 	leaderReads   leaderReads // of transactions

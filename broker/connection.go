@@ -49,6 +49,8 @@ type connection struct {
 	dismissed    bool // a heartbeat has got NOT_COORDINATOR from a draining broker behind a load balancer
 	resynced     bool // the dismissed member has sent SyncGroup since then
 	prompted     bool // see promptsMetadata
+	// confirmedAt is when awaitCrashes last confirmed that the other brokers were alive.
+	confirmedAt time.Time
 	// offsetsArrivedAt is when the producer last reached its group's coordinator, as far as this broker knows.
 	offsetsArrivedAt time.Time
 	// loggedRequests has the API keys that logFirstRequest has logged.

@@ -45,6 +45,7 @@ func (b *Broker) findCoordinator(ctx context.Context, c *call, r *kmsg.FindCoord
 			allowed = append(allowed, &all[i])
 		}
 	}
+	b.awaitCrashes(ctx, c)
 	view := b.viewOf(ctx, c)
 	if r.CoordinatorType == coordinatesTransactions {
 		b.spreadTransactions(view, allowed)

@@ -23,18 +23,18 @@ func (b *Broker) linkTo(ctx context.Context, c *call, to *cluster.Broker) (*link
 	if l := links.Find(to.ID); l != nil {
 		return l, nil
 	}
-	addr := to.PeerAddr
-	if addr == "" && to.PeerKey != "" && !b.hasOwnAddress(c, to) { // a shared address would lead to any broker
-		addr = net.JoinHostPort(to.Host, strconv.Itoa(int(to.Port)))
+	peer := *to
+	if peer.PeerAddr == "" && to.PeerKey != "" && !b.hasOwnAddress(c, to) { // a shared address would lead to any broker
+		peer.PeerAddr = net.JoinHostPort(to.Host, strconv.Itoa(int(to.Port)))
 	}
-	if addr == "" {
+	if peer.PeerAddr == "" {
 		return nil, errors.New("it has no such address: upgrade it, or give it an advertised address of its own")
 	}
 	client := link.Client{Addr: c.conn.clientAddr()}
 	if c.user != nil {
 		client.User = *c.user
 	}
-	return links.Dial(ctx, to, addr, &client)
+	return links.Dial(ctx, &peer, &client)
 }
 
 // sendOver forwards the request over a link, and waits for the response while mayRespond is true.
@@ -61,5 +61,4 @@ func (b *Broker) warnOfForwarding(to *cluster.Broker, err error) {
 }
 
 // UnreachablePeer describes a broker in service to which this one cannot forward the requests of groups; nil if there is none.
-// Each call lets such a path be checked again, so call it regularly.
-func (b *Broker) UnreachablePeer() error { return b.peers.Unreachable() }
+func (b *Broker) UnreachablePeer() error { return b.lifelines.Unreachable() }

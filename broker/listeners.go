@@ -128,7 +128,11 @@ func (c *connection) acceptLink(ctx context.Context, socket net.Conn, listenerAd
 		return err
 	}
 	c.Hijack()
-	if client.Addr == "" { // a probe names no client, and must not count as a failed login
+	if client.IsLifeline {
+		b.lifelines.Serve(secured)
+		return nil
+	}
+	if client.Addr == "" { // the probe of release 0.8.0 names no client, and must not count as a failed login
 		_ = secured.Close()
 		return nil
 	}

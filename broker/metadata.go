@@ -17,6 +17,7 @@ import (
 // metadata says which brokers there are, and which topics.
 func (b *Broker) metadata(ctx context.Context, c *call, r *kmsg.MetadataRequest) *kmsg.MetadataResponse {
 	response := kmsg.NewPtrMetadataResponse()
+	b.awaitCrashes(ctx, c)
 	view := b.viewOf(ctx, c)
 	brokers := view.Listed
 	response.ClusterID = &b.config.ClusterID

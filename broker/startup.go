@@ -13,6 +13,7 @@ import (
 	"github.com/cpnode/cpnode/broker/internal/buffers"
 	"github.com/cpnode/cpnode/broker/internal/cluster"
 	"github.com/cpnode/cpnode/broker/internal/handover"
+	"github.com/cpnode/cpnode/broker/internal/lifeline"
 	"github.com/cpnode/cpnode/broker/internal/link"
 	"github.com/cpnode/cpnode/broker/internal/loglimit"
 	"github.com/cpnode/cpnode/broker/internal/memory"
@@ -67,7 +68,8 @@ func New(plane ControlPlane, objects objectstore.Store, config Config) (*Broker,
 	b.ctx, b.stop = context.WithCancel(context.Background())
 	b.metrics = newMetrics(config.Registerer, b.apis)
 	b.brokers = b.newRegistry()
-	b.peers = link.NewNetwork(b.ctx, b.peerKey, b.brokers)
+	b.lifelines = lifeline.New(b.ctx, lifelineCluster{b.brokers, b}, b.peerKey.Public, b.logger)
+	b.peers = link.NewNetwork(b.peerKey, b.brokers, b.lifelines)
 	b.reader = b.newReader(objects)
 	b.writer = b.newWriter(objects)
 	b.brokers.ShareBudget(b.writer)
@@ -75,10 +77,11 @@ func New(plane ControlPlane, objects objectstore.Store, config Config) (*Broker,
 	b.sharers = cluster.NewShareClients(b.plane)
 	b.migrations = b.newMigrations()
 	b.groups = b.newCoordinator()
-	b.balancer = handover.New(b.brokers, b.groups, b.peers, b.logger)
+	b.balancer = handover.New(b.brokers, b.groups, b.lifelines, b.logger)
 	b.holder = b.newHolder()
 	b.running.Go(func() { b.migrations.Run(b.ctx) })
 	b.running.Go(func() { b.followMetadata(b.ctx) })
+	b.running.Go(b.lifelines.Run)
 	b.running.Go(func() {
 		for sleep.For(b.ctx, buffers.TrimEvery) == nil {
 			buffers.Trim()
@@ -174,7 +177,8 @@ func (b *Broker) newCoordinator() *group.Coordinator {
 // ObjectPrefix is what the keys of all objects of a cluster's brokers begin with.
 func ObjectPrefix(clusterID string) string { return clusterID + "/" }
 
-// serviceChanged is called when this broker enters or leaves service.
+// serviceChanged is called when this broker enters or leaves service, or has another epoch. A broker without an epoch only
+// accepts records.
 func (b *Broker) serviceChanged(self cluster.Broker, in bool) {
 	if in && self.Epoch >= 0 {
 		b.groups.Serve(self.ID, self.Epoch)

@@ -47,6 +47,7 @@ func (r *Registry) awaitHeartbeat(ctx context.Context, sent time.Time, interval 
 	select {
 	case <-due.C:
 	case <-demanding:
+	case <-r.fencingSeen:
 	case <-ctx.Done():
 	}
 	return ctx.Err()

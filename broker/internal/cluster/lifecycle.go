@@ -74,7 +74,11 @@ func (r *Registry) deregister(ctx context.Context) (announced bool) {
 	if !registered {
 		return true
 	}
-	_, err := r.plane.FenceBroker(ctx, &ops.FenceBrokerRequest{BrokerID: self.ID})
+	request := &ops.FenceBrokerRequest{BrokerID: self.ID}
+	if r.plane.FeatureLevel() >= ops.FastFencingLevel { // a delayed request must not fence this broker's next registration
+		request.BrokerEpoch = self.Epoch
+	}
+	_, err := r.plane.FenceBroker(ctx, request)
 	if err != nil {
 		r.logger.Info("kafka: cannot deregister this broker; other brokers will notice when its session times out", "error", err)
 	}

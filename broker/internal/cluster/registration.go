@@ -33,8 +33,9 @@ func (r *Registry) run(ctx context.Context) {
 			logged = ""
 			r.registeredBefore = true
 			self := newBroker(response.BrokerID, response.BrokerEpoch, r.incarnation, request.Rack, request.Endpoints, request.TLSEndpoint)
+			registeredAt := time.Now()
 			r.heartbeat(ctx, self)
-			sleep.For(ctx, retryInterval)
+			sleep.For(ctx, retryInterval-time.Since(registeredAt))
 			continue
 		case errors.Is(err, &ops.Error{Code: ops.NoLeader}): // the node logs the reason itself
 			sleep.For(ctx, noLeaderInterval)
@@ -70,8 +71,8 @@ func (r *Registry) heartbeat(ctx context.Context, self Broker) {
 		case err != nil:
 			r.logger.Debug("kafka: a broker heartbeat got no response", "error", err)
 		case response.Error != ops.None:
-			r.logger.Warn("kafka: re-registering this broker", "reason", response.Error)
-			r.extendSession(self, sent)
+			r.logger.Info("kafka: re-registering this broker", "reason", response.Error)
+			r.noteFencing(self.Epoch)
 			return
 		default:
 			session = max(time.Duration(response.SessionMs)*time.Millisecond, time.Millisecond)

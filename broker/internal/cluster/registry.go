@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"log/slog"
+	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/internal/base/longlock"
+	"github.com/cpnode/cpnode/internal/base/wake"
 	"github.com/cpnode/cpnode/ops"
 )
 
@@ -19,6 +21,7 @@ type RegistryPlane interface {
 	RegisterNodeBroker(context.Context, *ops.RegisterNodeBrokerRequest, ...api.Option) (*ops.RegisterNodeBrokerResponse, error)
 	BrokerHeartbeat(context.Context, *ops.BrokerHeartbeatRequest, ...api.Option) (*ops.BrokerHeartbeatResponse, error)
 	FenceBroker(context.Context, *ops.FenceBrokerRequest, ...api.Option) (*ops.FenceBrokerResponse, error)
+	FeatureLevel() uint64
 }
 
 // Config identifies this broker. The fields are those of broker.Config.
@@ -38,6 +41,9 @@ type Config struct {
 
 // Registry tracks the live brokers. This broker is in service as long as its heartbeats succeed. Once its session has run out,
 // it must assume that it is fenced.
+//
+// A running broker can also be fenced before its session ends, by an operator or on false evidence of a crash. The broker then gives
+// up its groups and share locks, which belong to its epoch, and registers again. It keeps accepting records, which needs no epoch.
 type Registry struct {
 	plane   RegistryPlane
 	config  Config
@@ -48,6 +54,9 @@ type Registry struct {
 	budget      Budget // may be nil
 	incarnation string
 	membership  atomic.Pointer[Membership]
+	// brokersChanged wakes those who follow the brokers in service, and fencingSeen makes the next heartbeat due.
+	brokersChanged wake.All
+	fencingSeen    chan struct{}
 
 	// mu guards the fields up to sessionTimer. It is taken after lifecycle and notifying, and is not held while changed is called.
 	mu           sync.Mutex
@@ -55,6 +64,7 @@ type Registry struct {
 	rebuilding   map[int32]Broker // replaces others when a reset of the watch ends; nil outside a reset
 	nodes        map[string]int32 // the broker id of each node that ever had one
 	self         Broker
+	isFenced     bool          // self's epoch has been fenced, although the session may not have ended
 	started      bool          // changed was called for the first session, so this broker is ready for clients
 	sessionEnd   time.Time     // when this broker's session ends
 	known        chan struct{} // closed when self and others are known
@@ -77,7 +87,7 @@ type Registry struct {
 }
 
 // NewRegistry returns a registry in which this broker is out of service until Start. addr gives its advertised
-// plaintext address; changed is called when it comes into service or drops out.
+// plaintext address; changed is called when it comes into service, drops out, or has another epoch.
 func NewRegistry(plane RegistryPlane, config Config, addr func() string, changed func(Broker, bool)) *Registry {
 	r := &Registry{
 		plane:   plane,
@@ -88,6 +98,8 @@ func NewRegistry(plane RegistryPlane, config Config, addr func() string, changed
 		others:  map[int32]Broker{},
 		nodes:   map[string]int32{},
 		known:   make(chan struct{}),
+
+		fencingSeen: make(chan struct{}, 1),
 	}
 	r.incarnation = incarnationOf(config.PeerKey, config.PeerAddr)
 	r.membership.Store(&Membership{})
@@ -102,6 +114,7 @@ const forever = 100 * 365 * 24 * time.Hour
 func (r *Registry) extendSession(self Broker, until time.Time) {
 	r.mu.Lock()
 	r.self = self
+	r.isFenced = false
 	r.sessionEnd = until
 	r.sessionTimer.Reset(time.Until(until))
 	r.mu.Unlock()
@@ -119,16 +132,22 @@ func (r *Registry) notify() {
 	r.mu.Lock()
 	inService := r.serving()
 	self := r.self
+	if r.isFenced {
+		self.Epoch = -1
+	}
 	r.mu.Unlock()
 	if inService == r.notifiedInService && (!inService || self.Epoch == r.notifiedEpoch) {
 		return
 	}
 	r.notifiedEpoch = self.Epoch
 	r.notifiedInService = inService
-	if inService {
-		r.logger.Info("kafka: this broker is unfenced", "broker", self.ID)
-	} else {
+	switch {
+	case !inService:
 		r.logger.Info("kafka: this broker is fenced: it accepts no records and coordinates no groups", "broker", self.ID)
+	case self.Epoch < 0 && r.config.NodeID != "":
+		r.logger.Warn("kafka: this broker was fenced while it was running; it gives up its groups, and registers again", "broker", self.ID)
+	default:
+		r.logger.Info("kafka: this broker is unfenced", "broker", self.ID)
 	}
 	r.changed(self, inService)
 }
@@ -139,10 +158,34 @@ func (r *Registry) serving() bool {
 	return now.Before(r.sessionEnd) && now.Round(0).Before(r.sessionEnd.Round(0))
 }
 
+// noteFencing ends the work that belongs to an epoch, unless this broker already has another epoch.
+func (r *Registry) noteFencing(epoch int64) {
+	r.mu.Lock()
+	r.isFenced = r.isFenced || r.self.Epoch == epoch
+	r.mu.Unlock()
+	r.notify()
+}
+
 // Apply updates the live brokers from an event of the watch.
 func (r *Registry) Apply(e *ops.WatchEvent) {
 	r.mu.Lock()
-	defer r.mu.Unlock()
+	epoch := r.self.Epoch
+	wasListed := r.isListed()
+	r.applyLocked(e)
+	wasFenced := wasListed && !r.isListed() && r.serving()
+	r.mu.Unlock()
+	if wasFenced {
+		r.noteFencing(epoch)
+		wake.One(r.fencingSeen)
+	}
+}
+
+// isListed reports whether this node's state has this broker in service, with its present epoch. It needs mu.
+func (r *Registry) isListed() bool {
+	return r.self.Epoch > 0 && r.others[r.self.ID].Epoch == r.self.Epoch
+}
+
+func (r *Registry) applyLocked(e *ops.WatchEvent) {
 	if e.Kind == ops.WatchReset {
 		r.rebuilding = map[int32]Broker{}
 	}
@@ -172,6 +215,7 @@ func (r *Registry) Apply(e *ops.WatchEvent) {
 	}
 	if len(e.Brokers) > 0 || e.Kind == ops.WatchResetEnd {
 		r.noteMembership()
+		r.brokersChanged.Wake()
 	}
 	r.markKnown(false)
 }
@@ -186,6 +230,14 @@ func (r *Registry) markKnown(timedOut bool) {
 			close(r.known)
 		}
 	}
+}
+
+// Registered returns the brokers in service according to this node's state, ordered by id, and a channel that is closed when they
+// change. Unlike List, it does not wait.
+func (r *Registry) Registered() (all []Broker, changed <-chan struct{}) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return slices.SortedFunc(maps.Values(r.others), func(x, y Broker) int { return cmp.Compare(x.ID, y.ID) }), r.brokersChanged.Next()
 }
 
 // InService reports whether this broker may accept records and coordinate groups.

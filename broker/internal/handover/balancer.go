@@ -9,7 +9,7 @@ import (
 
 	"github.com/cpnode/cpnode/broker/group"
 	"github.com/cpnode/cpnode/broker/internal/cluster"
-	"github.com/cpnode/cpnode/broker/internal/link"
+	"github.com/cpnode/cpnode/broker/internal/lifeline"
 	"github.com/cpnode/cpnode/internal/base/sleep"
 )
 
@@ -24,14 +24,14 @@ const (
 type Balancer struct {
 	brokers    *cluster.Registry
 	groups     *group.Coordinator
-	peers      *link.Network
+	lifelines  *lifeline.Set
 	logger     *slog.Logger
 	handedOver recentGroups
 }
 
 // New returns a balancer, which does nothing before RunHandovers and RunAdoptions.
-func New(brokers *cluster.Registry, groups *group.Coordinator, peers *link.Network, logger *slog.Logger) *Balancer {
-	return &Balancer{brokers: brokers, groups: groups, peers: peers, logger: logger}
+func New(brokers *cluster.Registry, groups *group.Coordinator, lifelines *lifeline.Set, logger *slog.Logger) *Balancer {
+	return &Balancer{brokers: brokers, groups: groups, lifelines: lifelines, logger: logger}
 }
 
 // HasHandedOver reports whether this broker has recently handed a group over, or has tried to.
@@ -72,13 +72,13 @@ func (b *Balancer) HandOver(ctx context.Context) error {
 	})
 }
 
-// unreachableBehindLoadBalancer dials the brokers that share an address with this one, and is true for the IDs of those that fail.
+// unreachableBehindLoadBalancer checks the brokers that share an address with this one, and is true for the IDs of those that fail.
 // Their groups would be served only on the connections that happen to lead to them.
 func (b *Balancer) unreachableBehindLoadBalancer(ctx context.Context) map[int32]bool {
 	unreachable := map[int32]bool{}
 	for _, to := range b.brokers.SharingAnAddress() {
 		if to.PeerAddr != "" {
-			unreachable[to.ID] = b.peers.Probe(ctx, &to) != nil
+			unreachable[to.ID] = b.lifelines.Check(ctx, &to) != nil
 		}
 	}
 	return unreachable

@@ -2,8 +2,8 @@
 //
 // A [Link] carries the requests of one client connection to one coordinator, which serves it like that client's own connection.
 // So requests stay in order, a JoinGroup that waits holds up nobody else, and the coordinator checks the client's permissions.
-// Each client connection has a [Set] of links. A broker has one [Network], which dials and accepts links and remembers which
-// brokers cannot be reached. Package peerlink does the handshake and the encryption.
+// Each client connection has a [Set] of links. A broker has one [Network], which dials and accepts links.
+// Package peerlink does the handshake and the encryption.
 package link
 
 import (
@@ -38,6 +38,8 @@ const (
 type Client struct {
 	User access.Identity
 	Addr string // host:port
+	// IsLifeline marks a link that carries no requests, and has no client: see package lifeline.
+	IsLifeline bool
 }
 
 // Set holds the links of one client connection. It is not safe for concurrent use.
@@ -60,16 +62,16 @@ func (s *Set) Find(brokerID int32) *Link {
 	return s.byID[brokerID]
 }
 
-// Dial adds a link to a broker, for which Find has returned nil. It fails at once while the broker is known to be unreachable.
-func (s *Set) Dial(ctx context.Context, to *cluster.Broker, addr string, client *Client) (*Link, error) {
-	socket, err := s.network.dial(ctx, to, addr, client)
+// Dial adds a link to the PeerAddr of a broker for which Find has returned nil. It fails at once while the broker is known to be unreachable.
+func (s *Set) Dial(ctx context.Context, to *cluster.Broker, client *Client) (*Link, error) {
+	socket, err := s.network.dial(ctx, to, client)
 	if err != nil {
 		return nil, err
 	}
 	if s.byID == nil {
 		s.byID = map[int32]*Link{}
 	}
-	l := &Link{network: s.network, socket: socket, in: bufio.NewReaderSize(socket, 512), to: *to, addr: addr}
+	l := &Link{network: s.network, socket: socket, in: bufio.NewReaderSize(socket, 512), to: *to}
 	s.byID[to.ID] = l
 	return l, nil
 }
@@ -93,17 +95,16 @@ type Link struct {
 	socket   net.Conn
 	in       *bufio.Reader
 	to       cluster.Broker
-	addr     string
 	lastUsed time.Time
 }
 
 // IsPeerAlive reports whether the broker at the other end is in service, and has not registered anew since the link was dialed.
 func (l *Link) IsPeerAlive() bool { return l.network.brokers.Alive(l.to.ID, l.to.Epoch) }
 
-// IsPeerReachable is IsPeerAlive, and is also false if the last dial of that broker has failed. It starts another dial in the
+// IsPeerReachable is IsPeerAlive, and is also false if the last check of that broker has failed. It starts another check in the
 // background, whose result a later call reports.
 func (l *Link) IsPeerReachable() bool {
-	return l.IsPeerAlive() && l.network.recentFailure(&l.to, l.addr, true) == nil
+	return l.IsPeerAlive() && l.network.paths.Failure(&l.to) == nil
 }
 
 // Request is a client's request that is to be forwarded.

@@ -24,6 +24,13 @@ type trusting struct{}
 func (trusting) Alive(int32, int64) bool { return true }
 func (trusting) HasPeerKey(string) bool  { return true }
 
+// paths has the same failure for every broker.
+type paths struct{ failure error }
+
+func (p *paths) Failure(*cluster.Broker) error { return p.failure }
+
+func (p *paths) ReportFailure(_ *cluster.Broker, err error) { p.failure = err }
+
 // accepted is the result of one Accept.
 type accepted struct {
 	socket net.Conn
@@ -47,7 +54,7 @@ func startPeer(t *testing.T) (*cluster.Broker, <-chan accepted) {
 		context.AfterFunc(t.Context(), func() { socket.Close() })
 		io.ReadFull(socket, make([]byte, len(peerlink.Preface)))
 		var a accepted
-		a.socket, a.client, a.err = NewNetwork(t.Context(), key, trusting{}).Accept(t.Context(), socket)
+		a.socket, a.client, a.err = NewNetwork(key, trusting{}, &paths{}).Accept(t.Context(), socket)
 		result <- a
 	}()
 	return &cluster.Broker{ID: 2, Epoch: 1, PeerAddr: l.Addr().String(), PeerKey: key.Public}, result
@@ -56,10 +63,10 @@ func startPeer(t *testing.T) (*cluster.Broker, <-chan accepted) {
 func TestALinkNamesItsClientAndCarriesRequests(t *testing.T) {
 	t.Parallel()
 	peer, result := startPeer(t)
-	links := NewNetwork(t.Context(), peerlink.NewKey(), trusting{}).NewSet()
+	links := NewNetwork(peerlink.NewKey(), trusting{}, &paths{}).NewSet()
 	defer links.Close()
 	client := &Client{User: access.Identity{Name: "ada"}, Addr: "192.0.2.1:1"}
-	l, err := links.Dial(t.Context(), peer, peer.PeerAddr, client)
+	l, err := links.Dial(t.Context(), peer, client)
 	require.NoError(t, err)
 	end := <-result
 	require.NoError(t, end.err)
@@ -82,29 +89,27 @@ func TestALinkNamesItsClientAndCarriesRequests(t *testing.T) {
 func TestALinkCannotSpeakForANode(t *testing.T) {
 	t.Parallel()
 	peer, result := startPeer(t)
-	links := NewNetwork(t.Context(), peerlink.NewKey(), trusting{}).NewSet()
+	links := NewNetwork(peerlink.NewKey(), trusting{}, &paths{}).NewSet()
 	defer links.Close()
-	_, err := links.Dial(t.Context(), peer, peer.PeerAddr, &Client{User: access.Identity{Kind: access.Node}})
+	_, err := links.Dial(t.Context(), peer, &Client{User: access.Identity{Kind: access.Node}})
 	require.NoError(t, err)
 	require.ErrorContains(t, (<-result).err, "no Kafka client is")
 }
 
-func TestAFailedDialIsRememberedForItsEpoch(t *testing.T) {
+func TestAnUnreachableBrokerIsNotDialed(t *testing.T) {
 	t.Parallel()
 	peer, result := startPeer(t)
-	network := NewNetwork(t.Context(), peerlink.NewKey(), trusting{})
-	links := network.NewSet()
+	known := &paths{failure: errors.New("no route")}
+	links := NewNetwork(peerlink.NewKey(), trusting{}, known).NewSet()
 	defer links.Close()
-	failure := errors.New("no route")
-	network.record(peer, peer.PeerAddr, failure)
-	network.paths[peer.ID].checking = true // no check in the background may succeed meanwhile
-	_, err := links.Dial(t.Context(), peer, peer.PeerAddr, &Client{})
-	require.ErrorIs(t, err, failure)
-	require.ErrorIs(t, network.Unreachable(), failure)
+	_, err := links.Dial(t.Context(), peer, &Client{})
+	require.ErrorIs(t, err, known.failure)
 
-	peer.Epoch++
-	_, err = links.Dial(t.Context(), peer, peer.PeerAddr, &Client{})
-	require.NoError(t, err)
-	require.NoError(t, (<-result).err)
-	require.NoError(t, network.Unreachable())
+	known.failure = nil
+	impostor := *peer
+	impostor.PeerKey = peerlink.NewKey().Public
+	_, err = links.Dial(t.Context(), &impostor, &Client{})
+	require.Error(t, err)
+	require.Equal(t, err, known.failure, "the failed dial is reported")
+	require.Error(t, (<-result).err)
 }

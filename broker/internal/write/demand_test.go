@@ -64,6 +64,8 @@ func (*sharing) FenceBroker(context.Context, *ops.FenceBrokerRequest, ...api.Opt
 	return &ops.FenceBrokerResponse{}, nil
 }
 
+func (*sharing) FeatureLevel() uint64 { return ops.FeatureLevel }
+
 // elect makes a leader that knows nothing.
 func (s *sharing) elect() {
 	leader := sessions.New(s, sessions.Config{Timeout: 8 * time.Second, InlineBudgetBytes: clusterBudget})

@@ -1,0 +1,92 @@
+package broker
+
+import (
+	"context"
+	"fmt"
+	"iter"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/test/framework/simtime"
+)
+
+// blindPlane is a control plane whose watch can lose its events.
+type blindPlane struct {
+	ControlPlane
+	isBlind atomic.Bool
+}
+
+func (p *blindPlane) Watch(ctx context.Context, from uint64) iter.Seq2[ops.WatchEvent, error] {
+	return func(yield func(ops.WatchEvent, error) bool) {
+		for event, err := range p.ControlPlane.Watch(ctx, from) {
+			if !p.isBlind.Load() && !yield(event, err) {
+				return
+			}
+		}
+	}
+}
+
+// startNodeBrokers starts two brokers that are registered as the brokers of nodes. The first broker has the returned control plane.
+func startNodeBrokers(t *testing.T) (*pool, *blindPlane) {
+	node := startCounted(t)
+	require.NoError(t, node.Close())
+	p := &pool{plane: node.embedded}
+	planes := []*blindPlane{{ControlPlane: node.embedded}, {ControlPlane: node.embedded}}
+	for i, plane := range planes {
+		l, config := simtime.Listen(t), brokerConfig(t)
+		config.NodeID, config.PeerAddr, config.InitialRebalanceDelay = fmt.Sprint("node-", i), l.Addr().String(), 0
+		b, err := New(plane, node.bucket, config)
+		require.NoError(t, err)
+		t.Cleanup(func() { b.Close() })
+		go b.Serve(l)
+		p.brokers, p.direct = append(p.brokers, b), append(p.direct, l.Addr().String())
+	}
+	for _, b := range p.brokers {
+		until(t, "both brokers are known", func() bool { return len(b.brokers.List(t.Context())) == 2 })
+	}
+	return p, planes[0]
+}
+
+func TestFencedBrokerStopsCoordinatingWithoutSeeingItsFencing(t *testing.T) {
+	simtime.Run(t, func(t *testing.T) {
+		p, plane := startNodeBrokers(t)
+		group := p.groupAt(t, 0)
+		former := dialLine(t, p.direct[0])
+		heartbeat := former.joinAlone(group)
+
+		plane.isBlind.Store(true)
+		_, err := p.plane.FenceBroker(t.Context(), &ops.FenceBrokerRequest{BrokerID: p.brokers[0].ID()})
+		require.NoError(t, err)
+		synctest.Wait()
+		next := dialLine(t, p.direct[1])
+		require.Equal(t, p.brokers[1].ID(), next.coordinatorOf(group))
+		require.NoError(t, next.beat(heartbeat), "the group does not rebalance")
+
+		time.Sleep(3 * time.Second)
+		require.Equal(t, kerr.NotCoordinator, former.beat(heartbeat))
+		require.NoError(t, next.beat(heartbeat))
+		require.Len(t, p.brokers[1].brokers.List(t.Context()), 2, "the fenced broker has registered again")
+	})
+}
+
+func TestRunningBrokerThatIsFencedKeepsAcceptingRecords(t *testing.T) {
+	simtime.Run(t, func(t *testing.T) {
+		p, _ := startNodeBrokers(t)
+		fenced := p.brokers[0]
+		time.Sleep(5 * time.Second)
+		epoch := fenced.brokers.Own()[0].Epoch
+		_, err := p.plane.FenceBroker(t.Context(), &ops.FenceBrokerRequest{BrokerID: fenced.ID()})
+		require.NoError(t, err)
+		for range 100 {
+			require.True(t, fenced.InService())
+			time.Sleep(time.Millisecond)
+		}
+		require.Greater(t, fenced.brokers.Own()[0].Epoch, epoch, "the broker does not wait for its next heartbeat")
+	})
+}

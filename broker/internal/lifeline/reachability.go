@@ -1,0 +1,82 @@
+package lifeline
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/cpnode/cpnode/broker/internal/cluster"
+	"github.com/cpnode/cpnode/internal/base/wake"
+	"github.com/cpnode/cpnode/internal/net/peerlink"
+)
+
+// A forwarded request whose packets are dropped looks like a JoinGroup that waits. The lifeline to the coordinator tells them apart.
+
+// forwardToLocked keeps a lifeline to a broker for forwarding, and requests a ping.
+func (s *Set) forwardToLocked(to *cluster.Broker) *line {
+	l := s.lineToLocked(to, 0)
+	l.demandedAt = time.Now()
+	l.forwardsAt = l.demandedAt
+	wake.One(l.pingWanted)
+	return l
+}
+
+// Failure returns why a broker cannot be reached, or nil if that is not known. It starts another check, whose result a later call
+// returns.
+func (s *Set) Failure(to *cluster.Broker) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.forwardToLocked(to).failure
+}
+
+// Check is like Failure, but waits for the result of the new check.
+func (s *Set) Check(ctx context.Context, to *cluster.Broker) error {
+	s.mu.Lock()
+	l := s.forwardToLocked(to)
+	attempts := l.attempts
+	s.mu.Unlock()
+	latest := time.Now().Add(redialInterval + peerlink.Timeout)
+	err := errNoPong
+	s.await(ctx, func() time.Time {
+		if l.attempts == attempts {
+			return latest
+		}
+		err = l.failure
+		return time.Time{}
+	})
+	return err
+}
+
+// ReportFailure records that another link to a broker could not be opened. The failure lasts until a new lifeline has been dialed,
+// because a firewall may pass an open connection and drop new ones.
+func (s *Set) ReportFailure(to *cluster.Broker, err error) {
+	s.update(func() {
+		l := s.forwardToLocked(to)
+		l.failure = err
+		if l.hangUp != nil {
+			l.hangUp()
+		}
+	})
+}
+
+// Unreachable describes the broker with the lowest id to which requests were recently forwarded, and which cannot be reached. The
+// result is nil if there is no such broker.
+func (s *Set) Unreachable() error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	var first *line
+	for _, l := range s.lines {
+		if l.failure == nil || time.Since(l.forwardsAt) > demandTTL {
+			continue
+		}
+		l.demandedAt = time.Now() // the problem is reported until it ends
+		l.forwardsAt = l.demandedAt
+		if first == nil || l.to.ID < first.to.ID {
+			first = l
+		}
+	}
+	if first == nil {
+		return nil
+	}
+	return fmt.Errorf("it cannot reach broker %d at %s: %w", first.to.ID, first.to.PeerAddr, first.failure)
+}

@@ -4,9 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -36,7 +34,7 @@ func (c *Client) CheckAdvertised(ctx context.Context, bootstrap []string) error 
 		return nil //nolint:nilerr // another bootstrap address has responded, or the command reports it
 	}
 	only := seen.Brokers[0]
-	addr := net.JoinHostPort(only.Host, strconv.Itoa(int(only.Port)))
+	addr := brokerAddr(only.Host, only.Port)
 	if slices.Contains(bootstrap, addr) {
 		return nil
 	}

@@ -2,11 +2,15 @@
 // manages consumer groups. It uses the Kafka protocol alone, so it needs the permissions that Kafka's tools need.
 //
 // A [Config] comes from the command line's flags or from a client.properties file; [Connect] makes a [Client] of it.
+//
+// A broker that responds to nothing is detected within four seconds. A request that needs this broker as its group's coordinator then
+// fails with an [UnresponsiveBroker]. Producers and consumers wait until another broker has taken over.
 package kafkaclient
 
 import (
 	"cmp"
 	"context"
+	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
@@ -23,7 +27,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/cpnode/cpnode/internal/base/safetext"
+	"github.com/cpnode/cpnode/internal/base/sleep"
 	"github.com/cpnode/cpnode/internal/kafka/clientconfig"
+	"github.com/cpnode/cpnode/internal/net/hostnet"
 )
 
 const (
@@ -46,29 +52,39 @@ type Config = clientconfig.Config
 
 // Client is connected to a cluster.
 type Client struct {
-	kafka   *kgo.Client
-	admin   *kadm.Client
-	options []kgo.Opt // for the clients that produce and consume
+	kafka    *kgo.Client
+	admin    *kadm.Client
+	options  []kgo.Opt // for the clients that produce and consume
+	watchdog *watchdog
 }
 
 // Connect returns once a broker has answered.
 func Connect(ctx context.Context, c Config) (*Client, error) {
+	return ConnectOver(ctx, hostnet.System, c)
+}
+
+// ConnectOver is Connect on a given network.
+func ConnectOver(ctx context.Context, network hostnet.Network, c Config) (*Client, error) {
+	dial := network.Dial
+	if c.TLS != nil {
+		dial = withTLS(dial, c.TLS)
+	}
 	if c.User == "" || c.Mechanism != "" {
-		return connect(ctx, c)
+		return connect(ctx, c, dial)
 	}
 	c.Mechanism = clientconfig.SCRAM512
-	client, err := connect(ctx, c)
+	client, err := connect(ctx, c, dial)
 	if !errors.Is(err, ErrLogin) && !errors.Is(err, errMechanism) {
 		return client, err
 	}
 	c.Mechanism = clientconfig.SCRAM256 // Kafka's tools give a user one mechanism at a time
-	client, again := connect(ctx, c)
+	client, again := connect(ctx, c, dial)
 	switch {
 	case !errors.Is(again, errMechanism):
 		return client, again
 	case errors.Is(err, errMechanism) && c.TLS != nil: // the broker has turned SCRAM off
 		c.Mechanism = clientconfig.Plain
-		return connect(ctx, c)
+		return connect(ctx, c, dial)
 	}
 	return nil, err
 }
@@ -77,23 +93,62 @@ var errMechanism = errors.New("does not accept the SASL mechanism")
 
 // ConnectThrough is Connect for a broker in this process, which stands in for all brokers. dial settles who connects.
 func ConnectThrough(ctx context.Context, clientID string, dial func() (net.Conn, error)) (*Client, error) {
-	dialer := kgo.Dialer(func(context.Context, string, string) (net.Conn, error) { return dial() })
-	return connect(ctx, Config{Brokers: []string{"localhost"}, ClientID: clientID}, dialer)
+	c := Config{Brokers: []string{"localhost"}, ClientID: clientID}
+	return connect(ctx, c, func(context.Context, string) (net.Conn, error) { return dial() })
 }
 
-func connect(ctx context.Context, c Config, more ...kgo.Opt) (*Client, error) {
-	options := append(c.Options(), more...)
-	kafka, err := kgo.NewClient(options...)
+// withTLS adds a TLS handshake to dial.
+func withTLS(dial dialFunc, config *tls.Config) dialFunc {
+	return func(ctx context.Context, addr string) (net.Conn, error) {
+		host, _, err := net.SplitHostPort(addr)
+		if err != nil {
+			return nil, err
+		}
+		plain, err := dial(ctx, addr)
+		if err != nil {
+			return nil, err
+		}
+		config := config.Clone()
+		config.ServerName = cmp.Or(config.ServerName, host)
+		conn := tls.Client(plain, config)
+		if err := conn.HandshakeContext(ctx); err != nil {
+			_ = plain.Close()
+			return nil, err
+		}
+		return conn, nil
+	}
+}
+
+// connect leaves TLS to dial.
+func connect(ctx context.Context, c Config, dial dialFunc) (*Client, error) {
+	c.TLS = nil
+	w := newWatchdog(dial)
+	kafka, err := kgo.NewClient(slices.Concat(c.Options(), w.adminOptions(), []kgo.Opt{kgo.RetryTimeout(libraryRetryTime)})...)
 	if err != nil {
+		w.stop()
 		return nil, err
 	}
-	limited, cancel := context.WithTimeout(ctx, connectTimeout)
-	defer cancel()
-	if err := kafka.Ping(limited); err != nil {
-		kafka.Close()
+	client := &Client{kafka, kadm.NewClient(kafka), append(c.Options(), w.streamOptions()...), w}
+	if err := client.ping(ctx); err != nil {
+		client.Close()
 		return nil, cmp.Or(ctx.Err(), explain(c, err))
 	}
-	return &Client{kafka, kadm.NewClient(kafka), options}, nil
+	return client, nil
+}
+
+// ping skips the bootstrap addresses that do not respond. If none responds, it waits for connectTimeout, because a single node leaves
+// its clients in the listener's backlog while it starts.
+func (c *Client) ping(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
+	defer cancel()
+	for {
+		if err := c.kafka.Ping(ctx); c.watchdog.causeOf(err) == nil {
+			return err
+		}
+		if sleep.For(ctx, retryPause) != nil {
+			return ctx.Err()
+		}
+	}
 }
 
 // ClusterIDAt is the id of the cluster of one broker; empty if that reports none.
@@ -136,7 +191,10 @@ func explain(c Config, err error) error {
 }
 
 // Close ends the connections.
-func (c *Client) Close() { c.kafka.Close() }
+func (c *Client) Close() {
+	c.watchdog.stop()
+	c.kafka.Close()
+}
 
 // another is a client of the same cluster with more options.
 func (c *Client) another(options ...kgo.Opt) (*kgo.Client, error) {

@@ -19,6 +19,8 @@ const (
 	// failoverTime is longer than the session of a broker that has died, until the end of which clients are sent to it.
 	failoverTime = 20 * time.Second
 	retryPause   = 300 * time.Millisecond
+	// libraryRetryTime bounds the client library's own retries within one attempt of acrossFailover. The default is 30 s.
+	libraryRetryTime = 5 * time.Second
 )
 
 // acrossFailover repeats a read while a broker that it needs is gone. The client library gives up at a failed dial.
@@ -39,10 +41,14 @@ func acrossFailover[T any](ctx context.Context, read func() (T, error)) (T, erro
 	}
 }
 
-// retry is acrossFailover for an idempotent change, or another request without a result.
+// retry is acrossFailover for an idempotent request about groups. It gives up at an unresponsive broker, which keeps its groups until
+// its session expires.
 func (c *Client) retry(ctx context.Context, request func() error) error {
 	_, err := acrossFailover(ctx, func() (struct{}, error) {
 		err := request()
+		if cause := c.watchdog.causeOf(err); cause != nil {
+			return struct{}{}, cause // without the *net.OpError around it, the error is not transient
+		}
 		if transient(firstCause(err)) {
 			// The library keeps a coordinator that it cannot dial, until that is gone from its list of brokers.
 			_, _ = c.metadata(ctx, false)

@@ -66,39 +66,6 @@ type GroupPartition struct {
 	metadata string // of the commit
 }
 
-// GroupIDs are those that the user may describe, sorted.
-func (c *Client) GroupIDs(ctx context.Context) ([]string, error) {
-	listed, err := acrossFailover(ctx, func() (kadm.ListedGroups, error) { return c.admin.ListGroups(ctx) })
-	if err != nil {
-		return nil, err
-	}
-	// Who may describe the cluster is told of all groups. Their offsets in no topic tell which of them are allowed.
-	var ids []string
-	for some := range slices.Chunk(listed.Groups(), groupsAtOnce) {
-		r := kmsg.NewPtrOffsetFetchRequest()
-		for _, id := range some {
-			g := kmsg.NewOffsetFetchRequestGroup()
-			g.Group, g.Topics = id, []kmsg.OffsetFetchRequestGroupTopic{}
-			r.Groups = append(r.Groups, g)
-		}
-		refused := map[string]bool{}
-		for _, shard := range c.kafka.RequestSharded(ctx, r) {
-			if asked, ok := shard.Req.(*kmsg.OffsetFetchRequest); ok && errors.Is(shard.Err, kerr.GroupAuthorizationFailed) {
-				for _, g := range asked.Groups {
-					refused[g.Group] = true
-				}
-			}
-			if answer, ok := shard.Resp.(*kmsg.OffsetFetchResponse); ok && answer != nil {
-				for _, g := range answer.Groups {
-					refused[g.Group] = g.ErrorCode == kerr.GroupAuthorizationFailed.Code
-				}
-			}
-		}
-		ids = append(ids, slices.DeleteFunc(some, func(id string) bool { return refused[id] })...)
-	}
-	return ids, ctx.Err()
-}
-
 // Group describes one group.
 func (c *Client) Group(ctx context.Context, id string) (*Group, error) {
 	return c.groupFor(ctx, "describe", id)

@@ -117,11 +117,11 @@ func (c *Client) spans(ctx context.Context, committed bool, topics ...string) (m
 	if committed {
 		listEnds = c.admin.ListCommittedOffsets
 	}
-	starts, err := listOffsets(ctx, c.admin.ListStartOffsets, topics...)
+	starts, err := listOffsets(ctx, c.avoidingUnresponsiveLeaders(c.admin.ListStartOffsets), topics...)
 	if err != nil {
 		return nil, err
 	}
-	ends, err := listOffsets(ctx, listEnds, topics...)
+	ends, err := listOffsets(ctx, c.avoidingUnresponsiveLeaders(listEnds), topics...)
 	for topic, partitions := range ends {
 		all[topic] = map[int32]span{}
 		for p, end := range partitions {
@@ -132,9 +132,7 @@ func (c *Client) spans(ctx context.Context, committed bool, topics ...string) (m
 }
 
 // listOffsets fails if any partition does.
-func listOffsets(
-	ctx context.Context, list func(context.Context, ...string) (kadm.ListedOffsets, error), topics ...string,
-) (kadm.ListedOffsets, error) {
+func listOffsets(ctx context.Context, list offsetLister, topics ...string) (kadm.ListedOffsets, error) {
 	listed, err := acrossFailover(ctx, func() (kadm.ListedOffsets, error) {
 		listed, err := list(ctx, topics...)
 		return listed, cmp.Or(err, listed.Error())

@@ -466,3 +466,55 @@ func TestGroupDescribeOutlastsADeadBroker(t *testing.T) {
 	c.nodes[slices.IndexFunc(c.nodes, func(n *child) bool { return n != leader })].Kill()
 	require.Contains(t, typing(t, exitOK, "", "group describe g"+at), "lag 2 records")
 }
+
+func TestGroupCommandsReportAFrozenBroker(t *testing.T) {
+	t.Parallel()
+	if testing.Short() {
+		t.Skip("-short: starts three processes and waits for probes to time out")
+	}
+	c, err := newCluster(t, t.TempDir())
+	require.NoError(t, err)
+	t.Cleanup(c.Close)
+	// The session outlasts the test, so the frozen broker keeps its groups.
+	c.Flags = append(c.Flags, "--kafka.listen.addr=127.0.0.1:0",
+		"--object.store.url=file://"+t.TempDir(), "--broker.session.timeout.ms=300000")
+	require.NoError(t, c.Start(t.Context()))
+	leader, err := c.leader(t.Context())
+	require.NoError(t, err)
+	at := " --endpoints " + leader.URL()
+	var brokers []api.BrokerStatus
+	require.Eventually(t, func() bool {
+		brokers, _ = leader.client.Brokers(t.Context())
+		return len(brokers) == 3 && !slices.ContainsFunc(brokers, func(b api.BrokerStatus) bool { return b.Fenced })
+	}, time.Minute, 20*time.Millisecond)
+	typing(t, exitOK, "", "topic create t --partitions 30"+at)
+	typing(t, exitOK, "a\nb\n", "topic produce t"+at)
+	typing(t, exitOK, "", "group reset g --topic t --to start --yes"+at)
+	victim := c.nodes[slices.IndexFunc(c.nodes, func(n *child) bool { return n != leader })]
+	require.NoError(t, victim.Pause())
+
+	require.Regexp(t, `(?m)^g +Empty +0 +2 `, typing(t, exitOK, "", "group list"+at), "a node stands in")
+	require.Contains(t, typing(t, exitOK, "", "group describe g"+at), "lag 2 records")
+
+	var addrs []string
+	for _, b := range brokers {
+		addrs = append(addrs, b.Listeners[0].Addr)
+	}
+	var out, messages bytes.Buffer
+	args := strings.Fields("group list -o json -b " + strings.Join(addrs, ","))
+	require.Equal(t, exitFailed, run(t.Context(), args, nil, &out, &messages))
+	var list kafkaclient.GroupList
+	require.NoError(t, json.Unmarshal(out.Bytes(), &list))
+	require.True(t, list.Incomplete)
+	require.NotEmpty(t, list.Unresponsive)
+	require.Contains(t, messages.String(), "the list is incomplete: "+list.Unresponsive[0].Error())
+
+	out.Reset()
+	args = strings.Fields("cluster log-level -o json" + at + "," + victim.URL())
+	require.Equal(t, exitFailed, run(t.Context(), args, nil, &out, &messages))
+	var levels struct {
+		Failed []string `json:"failed_endpoints"`
+	}
+	require.NoError(t, json.Unmarshal(out.Bytes(), &levels))
+	require.Equal(t, []string{victim.URL()}, levels.Failed)
+}

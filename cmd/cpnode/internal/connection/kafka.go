@@ -93,6 +93,8 @@ func (f *KafkaFlags) Run(cmd *cobra.Command, act func(context.Context, *KafkaSes
 		return fmt.Errorf("%w; `%s topic list` lists the topics, and `topic create` adds one", err, cli.Program)
 	case errors.Is(err, kafkaclient.ErrNoGroup):
 		return fmt.Errorf("%w; `%s group list` lists the groups", err, cli.Program)
+	case errors.As(err, new(*kafkaclient.UnresponsiveBroker)):
+		return fmt.Errorf("%w; try again when its session has expired and other brokers have taken over", err)
 	}
 	return err
 }

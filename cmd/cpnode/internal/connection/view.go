@@ -7,7 +7,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/cpnode/cpnode/admin/kafkaclient"
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/api/console"
 )
@@ -27,6 +26,9 @@ func ViewOfTopic(ctx context.Context, client *api.Client, topic string) *View {
 	if client == nil {
 		return &View{}
 	}
+	// A node responds from memory. The command's own request follows, and would wait for a frozen node a second time.
+	ctx, cancel := context.WithTimeout(ctx, Patience)
+	defer cancel()
 	viewer, err := client.Viewer(ctx, &console.ViewerRequest{Topic: topic})
 	if err != nil {
 		return &View{}
@@ -67,7 +69,7 @@ func (s *KafkaSession) SharesView(ctx context.Context, v *View) bool {
 	if len(s.config.Brokers) == 0 { // the node has named them
 		return true
 	}
-	id, err := kafkaclient.ClusterIDAt(ctx, s.config, s.config.Brokers[0])
+	id, err := s.ClusterID(ctx)
 	return err == nil && id == v.ClusterID
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -38,6 +39,7 @@ levels. A change requires the permission alter on the cluster.`,
 	}
 	duration := cli.Duration(c, "for", loglevel.DefaultDuration, "how long the level applies, at most 24h")
 	f := connection.AddFlags(c)
+	f.Attempt = connection.Patience // a process responds from memory
 	c.RunE = func(cmd *cobra.Command, args []string) error {
 		call, err := logLevelCall(args, *duration, cmd.Flags().Changed("for"))
 		if err != nil {
@@ -52,22 +54,43 @@ levels. A change requires the permission alter on the cluster.`,
 			return err
 		}
 		defer client.Close()
-		processes := []processLogLevel{}
-		var failures []error
-		for _, endpoint := range config.Endpoints { // a process that is down must not prevent the change of the others
-			if level, err := call(client, cmd.Context(), endpoint); err != nil {
-				failures = append(failures, fmt.Errorf("%s: %w", endpoint, err))
-			} else {
-				processes = append(processes, processLogLevel{endpoint, *level})
-			}
-		}
-		if len(processes) > 0 {
-			report := map[string]any{"processes": processes}
-			failures = append(failures, f.Output.Print(cmd, report, func(p *output.Printer) { printLogLevels(p, processes) }))
+		report, failures := callEachProcess(cmd.Context(), client, config.Endpoints, call)
+		if len(report.Processes) > 0 {
+			failures = append(failures, f.Output.Print(cmd, report, func(p *output.Printer) { printLogLevels(p, report.Processes) }))
 		}
 		return errors.Join(failures...)
 	}
 	return c
+}
+
+// logLevelReport is the output of `-o json`.
+type logLevelReport struct {
+	Processes  []processLogLevel `json:"processes"`
+	Incomplete bool              `json:"incomplete,omitzero"`
+	Failed     []string          `json:"failed_endpoints,omitzero"`
+}
+
+// callEachProcess calls all endpoints concurrently, so that a process that is down or frozen does not delay the others.
+func callEachProcess(ctx context.Context, client *api.Client, endpoints []string, call logLevelCaller) (logLevelReport, []error) {
+	levels := make([]*api.LogLevel, len(endpoints))
+	errs := make([]error, len(endpoints))
+	var calls sync.WaitGroup
+	for i, endpoint := range endpoints {
+		calls.Go(func() { levels[i], errs[i] = call(client, ctx, endpoint) })
+	}
+	calls.Wait()
+	var report logLevelReport
+	var failures []error
+	for i, endpoint := range endpoints {
+		if errs[i] != nil {
+			report.Incomplete = true
+			report.Failed = append(report.Failed, endpoint)
+			failures = append(failures, fmt.Errorf("%s: %w", endpoint, errs[i]))
+			continue
+		}
+		report.Processes = append(report.Processes, processLogLevel{endpoint, *levels[i]})
+	}
+	return report, failures
 }
 
 // logLevelCaller reads or changes the log level of the process at one endpoint.

@@ -31,11 +31,6 @@ const timeLagHelp = `TIME LAG is the age of the oldest unconsumed record. The va
 nodes' HTTP API. LAG counts offsets, so a transaction marker adds to LAG, but not
 to TIME LAG.`
 
-// groupList is the output of `cpnode group list -o json`.
-type groupList struct {
-	Groups []*kafkaclient.Group `json:"groups"`
-}
-
 func listCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use: "list",
@@ -45,6 +40,9 @@ func listCommand() *cobra.Command {
 		Long: `Lists the groups that you may describe, with their lag in the topics that you may
 describe. With the permission describe on the cluster, you see everything that no
 ACL denies you.
+
+If a broker does not respond, the groups are read from a node. Without a node, the
+list omits the groups of that broker, and the exit code is 1.
 
 ` + timeLagHelp,
 		Example: "  cpnode group list\n  cpnode group list -o json",
@@ -56,7 +54,7 @@ ACL denies you.
 
 func listGroups(ctx context.Context, s *connection.KafkaSession) error {
 	from := newSource(ctx, s)
-	groups, err := from.all(ctx)
+	list, err := from.all(ctx)
 	if err != nil {
 		return err
 	}
@@ -66,12 +64,17 @@ func listGroups(ctx context.Context, s *connection.KafkaSession) error {
 		none = "no groups that you may describe"
 	}
 	from.noteHiddenTopics()
-	return s.Print(groupList{groups}, func(p *output.Printer) {
-		for _, g := range groups {
+	var missing error
+	if list.Incomplete {
+		missing = fmt.Errorf("the list is incomplete: %w", list.Err())
+		none = "no groups on the brokers that responded"
+	}
+	return errors.Join(missing, s.Print(list, func(p *output.Printer) {
+		for _, g := range list.Groups {
 			p.Row(g.ID, g.State, len(g.Members), g.LagRecords, timeLag(g.LagMs), output.OrDash(strings.Join(g.Topics(), ",")), g.Type)
 		}
 		p.TableOr(none, "GROUP", "STATE", "MEMBERS", "LAG", "TIME LAG", "TOPICS", "TYPE")
-	})
+	}))
 }
 
 func describeCommand() *cobra.Command {

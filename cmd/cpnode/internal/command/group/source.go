@@ -59,39 +59,60 @@ func (f *source) noteHiddenTopics() {
 }
 
 // all returns the groups in the order of their ids.
-func (f *source) all(ctx context.Context) ([]*kafkaclient.Group, error) {
+func (f *source) all(ctx context.Context) (*kafkaclient.GroupList, error) {
 	if f.needsNode() {
-		ids, err := f.idsAtNode(ctx)
-		if err != nil {
-			return nil, err
+		return f.allAtNode(ctx)
+	}
+	list, err := f.s.ListGroups(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if f.fallsBackToNode(list.Err()) {
+		complete, err := f.allAtNode(ctx)
+		if err == nil {
+			return complete, nil
 		}
-		return f.groupsAtNode(ctx, ids)
+		output.Warn(f.s.Cmd, "cannot read the groups from a node: "+connection.ExplainNoAnswer(err).Error())
+		return list, ctx.Err()
 	}
-	ids, err := f.s.GroupIDs(ctx)
-	if err != nil {
-		return nil, err
-	}
-	groups, err := f.s.Groups(ctx, ids...)
-	if err != nil {
-		return nil, err
-	}
-	f.addTimeLag(ctx, groups...)
-	return groups, nil
+	f.addTimeLag(ctx, list.Groups...)
+	return list, nil
 }
 
 func (f *source) one(ctx context.Context, id string) (*kafkaclient.Group, error) {
-	if f.needsNode() {
-		g, err := f.groupAtNode(ctx, id)
-		if ops.HasCode(err, ops.Unauthorized) { // scripts know the error that the brokers give
-			return nil, kafkaclient.GroupDenial("describe", id)
+	if !f.needsNode() {
+		g, err := f.s.Group(ctx, id)
+		if err == nil {
+			f.addTimeLag(ctx, g)
 		}
-		return g, err
+		if !f.fallsBackToNode(err) {
+			return g, err
+		}
 	}
-	g, err := f.s.Group(ctx, id)
-	if err == nil {
-		f.addTimeLag(ctx, g)
+	g, err := f.groupAtNode(ctx, id)
+	if ops.HasCode(err, ops.Unauthorized) { // scripts know the error that the brokers give
+		return nil, kafkaclient.GroupDenial("describe", id)
 	}
 	return g, err
+}
+
+// fallsBackToNode reports whether err is an unresponsive broker for which a node can stand in, and warns if so.
+func (f *source) fallsBackToNode(err error) bool {
+	broker, ok := errors.AsType[*kafkaclient.UnresponsiveBroker](err)
+	if !ok || !f.hasNode {
+		return false
+	}
+	output.Warn(f.s.Cmd, broker.Error()+"; reading the stored state of groups from a node")
+	return true
+}
+
+func (f *source) allAtNode(ctx context.Context) (*kafkaclient.GroupList, error) {
+	ids, err := f.idsAtNode(ctx)
+	if err != nil {
+		return nil, err
+	}
+	groups, err := f.groupsAtNode(ctx, ids)
+	return &kafkaclient.GroupList{Groups: groups}, err
 }
 
 func (f *source) idsAtNode(ctx context.Context) (ids []string, _ error) {

@@ -1,0 +1,120 @@
+package kafkaclient
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// GroupList has the groups that a user may describe, sorted by ID.
+type GroupList struct {
+	Groups []*Group `json:"groups"`
+	// Incomplete is true if the groups that the brokers in Unresponsive coordinate are missing.
+	Incomplete   bool                 `json:"incomplete,omitzero"`
+	Unresponsive []UnresponsiveBroker `json:"unresponsive_brokers,omitzero"`
+}
+
+// Err returns the unresponsive brokers as one error, or nil if the list is complete.
+func (l *GroupList) Err() (all error) {
+	for i := range l.Unresponsive {
+		all = errors.Join(all, &l.Unresponsive[i])
+	}
+	return all
+}
+
+func (l *GroupList) markIncomplete(missing *UnresponsiveBroker) {
+	l.Incomplete = true
+	if !slices.Contains(l.Unresponsive, *missing) {
+		l.Unresponsive = append(l.Unresponsive, *missing)
+	}
+}
+
+// ListGroups describes all groups. An unresponsive broker makes the list incomplete, and is not an error.
+func (c *Client) ListGroups(ctx context.Context) (*GroupList, error) {
+	list := new(GroupList)
+	ids, err := c.listGroupIDs(ctx, list)
+	if err != nil {
+		return nil, err
+	}
+	// A coordinator may stop responding after the listing. Each pass removes at least one group, so the loop ends.
+	for {
+		list.Groups, err = c.Groups(ctx, ids...)
+		missing := c.watchdog.causeOf(err)
+		if missing == nil {
+			return list, err
+		}
+		coordinators := c.admin.FindGroupCoordinators(ctx, ids...)
+		before := len(ids)
+		ids = slices.DeleteFunc(ids, func(id string) bool {
+			return brokerAddr(coordinators[id].Host, coordinators[id].Port) == missing.Address
+		})
+		if len(ids) == before {
+			return nil, err
+		}
+		list.markIncomplete(missing)
+	}
+}
+
+// GroupIDs returns the IDs of the groups that the user may describe, sorted. With an UnresponsiveBroker as its error, it still returns
+// the IDs from the other brokers.
+func (c *Client) GroupIDs(ctx context.Context) ([]string, error) {
+	list := new(GroupList)
+	ids, err := c.listGroupIDs(ctx, list)
+	return ids, errors.Join(err, list.Err())
+}
+
+// listGroupIDs adds the unresponsive brokers to list.
+func (c *Client) listGroupIDs(ctx context.Context, list *GroupList) ([]string, error) {
+	listed, err := acrossFailover(ctx, func() (kadm.ListedGroups, error) {
+		*list = GroupList{}
+		listed, err := c.admin.ListGroups(ctx)
+		shards, ok := errors.AsType[*kadm.ShardErrors](err)
+		if !ok || shards.AllFailed {
+			return listed, err
+		}
+		for _, shard := range shards.Errs {
+			missing := c.watchdog.causeOf(shard.Err)
+			if missing == nil {
+				return nil, shard.Err
+			}
+			list.markIncomplete(missing)
+		}
+		return listed, nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	return c.describableGroups(ctx, listed.Groups())
+}
+
+// describableGroups filters a listing, which has all groups if the user may describe the cluster. Fetching a group's offsets in no topic
+// shows whether the user may describe the group.
+func (c *Client) describableGroups(ctx context.Context, all []string) (ids []string, _ error) {
+	for some := range slices.Chunk(all, groupsAtOnce) {
+		r := kmsg.NewPtrOffsetFetchRequest()
+		for _, id := range some {
+			g := kmsg.NewOffsetFetchRequestGroup()
+			g.Group, g.Topics = id, []kmsg.OffsetFetchRequestGroupTopic{}
+			r.Groups = append(r.Groups, g)
+		}
+		refused := map[string]bool{}
+		for _, shard := range c.kafka.RequestSharded(ctx, r) {
+			if asked, ok := shard.Req.(*kmsg.OffsetFetchRequest); ok && errors.Is(shard.Err, kerr.GroupAuthorizationFailed) {
+				for _, g := range asked.Groups {
+					refused[g.Group] = true
+				}
+			}
+			if answer, ok := shard.Resp.(*kmsg.OffsetFetchResponse); ok && answer != nil {
+				for _, g := range answer.Groups {
+					refused[g.Group] = g.ErrorCode == kerr.GroupAuthorizationFailed.Code
+				}
+			}
+		}
+		ids = append(ids, slices.DeleteFunc(some, func(id string) bool { return refused[id] })...)
+	}
+	return ids, ctx.Err()
+}

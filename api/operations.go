@@ -498,6 +498,7 @@ func (o Operations) ExpireTransactions(ctx context.Context, r *ops.ExpireTransac
 
 // FenceBroker removes a broker from every ISR that has another live member, and elects new leaders for its
 // partitions. The last member stays in the ISR, and the partition has no leader. The broker's next heartbeat unfences it.
+// See [ops.FenceBrokerRequest].
 func (o Operations) FenceBroker(ctx context.Context, r *ops.FenceBrokerRequest, opts ...Option) (*ops.FenceBrokerResponse, error) {
 	return do[ops.FenceBrokerResponse](ctx, o.by, "fence-broker", r, opts)
 }

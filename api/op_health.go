@@ -122,7 +122,7 @@ func (s *ClusterStatusResponse) addBrokerProblems(found []Finding) []Finding {
 func (b *TimedOutBroker) finding() Finding {
 	ago := (time.Duration(b.AgoMs) * time.Millisecond).Round(time.Second)
 	return newFinding(problem.BrokerTimedOut, b.Name,
-		fmt.Sprintf("the leader stopped receiving the heartbeats of broker %d, and took it out of service %s ago", b.BrokerID, ago))
+		fmt.Sprintf("broker %d has crashed or stopped sending heartbeats, and was taken out of service %s ago", b.BrokerID, ago))
 }
 
 // code returns the known code that describes the problem of a member best.

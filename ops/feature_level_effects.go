@@ -20,6 +20,7 @@ var levelEffects = []struct {
 	{9, "An OAuth token with the name of a stored user keeps that user's ACLs, unless sasl.oauthbearer.shared.names is reject."},
 	{11, "A new __consumer_offsets shows the offsets of all groups to whoever may read that topic."},
 	{12, "Each table gets one snapshot without changes, and reports the rows that it missed earlier."},
+	{13, "Brokers keep connections to each other at broker.peer.addr, and fence a crashed broker without waiting for its session."},
 }
 
 // Effects returns a sentence for each change that the raise makes to existing topics, groups and clients.

@@ -30,7 +30,7 @@ var kafkaKeys = []Key{
 	{"listener.zone.map", false, func(c *Config) value { return listText(&c.Kafka.ListenerZones, "NAME:ZONE,...") },
 		"Zone of the clients of each listener, for clients that match no subnet in client.subnet.zone.map."},
 	{"broker.peer.addr", false, func(c *Config) value { return address(&c.Kafka.PeerAddr, true) },
-		"Address of a Kafka listener at which other brokers reach this broker to forward group " +
+		"Address of a Kafka listener at which other brokers reach this broker, to detect its crash and to forward group " +
 			"requests; empty uses the listen address of the first listener."},
 	{"broker.drain.ms", false, func(c *Config) value { return millis(&c.Kafka.DrainTime, 0, 600_000) },
 		"How long a broker drains after SIGTERM, directing its clients to the other brokers, " +

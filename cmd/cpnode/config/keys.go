@@ -152,7 +152,7 @@ var stateKeys = []Key{
 	{"broker.max.partitions.per.entry", false, func(c *Config) value { return count(&c.Node.Settings.BrokerRows, 1, 100_000) },
 		"Maximum partitions processed per log entry when a broker is fenced, unfenced or registered."},
 	{"broker.session.timeout.ms", false, func(c *Config) value { return millis(&c.Node.Settings.BrokerSessionMs, 100, day) },
-		"How long a broker may go without sending a heartbeat before it is fenced."},
+		"How long a broker may go without sending a heartbeat before it is fenced. A broker whose process has ended is fenced immediately."},
 	{"state.sync", false, func(c *Config) value {
 		return oneOf(&c.Node.StateSync, raftnode.StateSyncAlways, raftnode.StateSyncInterval)
 	},

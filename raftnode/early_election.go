@@ -156,12 +156,13 @@ func (e *earlyElections) vote(poll crashPoll) crashVote {
 func (e *earlyElections) stand(crashed leaderInfo) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if e.stoodAfter == crashed.term || time.Now().Before(e.deferUntil) {
+	isFirstCandidacy := e.stoodAfter != crashed.term && e.isDisconnectedFrom(crashed)
+	if !isFirstCandidacy || time.Now().Before(e.deferUntil) {
 		return false
 	}
 	// The request must not wait for raft's main loop. That loop may be storing a vote for another candidate, or hang on the disk until
 	// long after the election.
-	if !e.isDisconnectedFrom(crashed) || !e.transport.TryStand() {
+	if !e.transport.TryStand() {
 		return false
 	}
 	e.stoodAfter = crashed.term

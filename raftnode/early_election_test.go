@@ -281,7 +281,10 @@ func TestVoterEitherStandsOrDefers(t *testing.T) {
 		require.Equal(t, crashVoteVeto, e.vote(crashPoll{Term: crashed.term}))
 		time.Sleep(deferToRivalFor)
 		eventually(t, func() bool { return e.stand(crashed) }, "it stands")
-		require.False(t, e.stand(crashed), "it stands only once")
 		require.Equal(t, crashVoteVeto, e.vote(better))
+		for range 10 {
+			require.False(t, e.stand(crashed), "it stands only once")
+			pace()
+		}
 	})
 }

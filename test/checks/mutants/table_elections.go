@@ -10,8 +10,8 @@ const (
 // electionMutations are those of early elections, and of the broker sessions that a new leader inherits.
 var electionMutations = []mutation.Row{
 	{"election: two candidacies in one term, by one voter", earlyElectionFile,
-		"if e.stoodAfter == crashed.term || time.Now()", "if e.stoodAfter == crashed.term && e.transport.TryStand() {\n\t\treturn true\n\t}\n" +
-			"\tif time.Now()", test("./raftnode", "TestVoterEitherStandsOrDefers")},
+		"isFirstCandidacy := e.stoodAfter != crashed.term && e.isDisconnectedFrom(crashed)", "isFirstCandidacy := true",
+		test("./raftnode", "TestVoterEitherStandsOrDefers")},
 	{"election: two candidacies in one term, by two voters", earlyElectionFile,
 		" || (isWitness && isBetter):\n\t\treturn crashVoteVeto\n\tcase isBetter:\n\t\treturn \"\"\n\t}",
 		":\n\t\treturn crashVoteVeto\n\tcase isWitness || (isBetter && leader.id == ``):\n\t\treturn crashVoteGranted\n\t}",

@@ -5,6 +5,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/ops"
@@ -42,8 +43,16 @@ func newPlane(t testing.TB) *plane {
 	return &plane{t: t, rows: map[string]*row{}}
 }
 
-func (p *plane) LeaderEpoch() int32     { return p.restores.Load() }
-func (p *plane) Settings() ops.Settings { return ops.DefaultSettings() }
+func (p *plane) LeaderEpoch() int32 { return p.restores.Load() }
+
+// brokerSession is short, so that the sessions of the tests' members outlast it.
+const brokerSession = 3 * time.Second
+
+func (p *plane) Settings() ops.Settings {
+	settings := ops.DefaultSettings()
+	settings.BrokerSessionMs = brokerSession.Milliseconds()
+	return settings
+}
 
 // claim makes a broker the coordinator of groups.
 func (p *plane) claim(broker int32, epoch int64, groups ...string) {

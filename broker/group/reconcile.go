@@ -72,6 +72,9 @@ func (c *consumerGroup) reconcile(m *consumerMember, r ownershipReport) (changed
 func (c *consumerGroup) awaitRelease(m *consumerMember) {
 	if m.revokeDeadline.IsZero() {
 		m.revokeDeadline = c.group.term.now().Add(m.Rebalance)
+		if floor := m.silentSince.Add(c.group.term.unheardTimeout(0)); m.unheard && m.revokeDeadline.Before(floor) {
+			m.revokeDeadline = floor
+		}
 		c.group.scheduleCheck(m.revokeDeadline)
 	}
 }

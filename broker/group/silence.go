@@ -44,9 +44,11 @@ func silenceOnLoad(stored time.Duration, storedAtMs int64, session time.Duration
 // unheardTimeout returns the timeout of a member that this coordinator has loaded, and has not heard from.
 //
 // The former coordinator may have been fenced while it was running, and may respond to the member's heartbeats until its own broker
-// session ends. Removing the member earlier would give its partitions a second owner.
+// session ends. The member then needs one more heartbeat to find this coordinator. Removing the member earlier would give its
+// partitions a second owner.
 func (t *term) unheardTimeout(timeout time.Duration) time.Duration {
-	return max(timeout, time.Duration(t.plane.Settings().BrokerSessionMs)*time.Millisecond)
+	brokerSession := time.Duration(t.plane.Settings().BrokerSessionMs) * time.Millisecond
+	return max(timeout, brokerSession+firstSilence)
 }
 
 // resumeSession starts the session of a classic member that was loaded. The session is shortened by the member's silence. silenceDue

@@ -6,8 +6,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
-
-	"github.com/cpnode/cpnode/ops"
 )
 
 // However often the coordinator changes, a dead member is removed after about one session of service.
@@ -53,11 +51,10 @@ func TestMemberIsNotRemovedWhileTheFormerCoordinatorMayServeIt(t *testing.T) {
 	heard, unheard := h.consumer(), h.consumer()
 	unheard.session = 6 * time.Second
 	h.gatherMore(heard, unheard)
-	brokerSession := time.Duration(ops.DefaultSettings().BrokerSessionMs) * time.Millisecond
 
 	h = h.next()
 	require.NoError(t, h.as(heard).beat())
-	h.advance(brokerSession - time.Second)
+	h.advance(brokerSession + firstSilence - time.Second)
 	h.awaitStored()
 	require.NoError(t, h.as(heard).beat())
 	h.advance(time.Second)

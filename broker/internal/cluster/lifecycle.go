@@ -65,18 +65,17 @@ func (r *Registry) deregister(ctx context.Context) (announced bool) {
 	}
 	r.running.Wait()
 	r.mu.Lock()
-	self := r.self
-	registered := r.self.Epoch >= 0 && r.serving()
+	wasServing := r.serving()
 	r.sessionEnd = time.Time{}
 	r.sessionTimer.Stop()
 	r.mu.Unlock()
 	r.notify()
-	if !registered {
+	if !wasServing || r.registered == nil {
 		return true
 	}
-	request := &ops.FenceBrokerRequest{BrokerID: self.ID}
+	request := &ops.FenceBrokerRequest{BrokerID: r.registered.ID}
 	if r.plane.FeatureLevel() >= ops.FastFencingLevel { // a delayed request must not fence this broker's next registration
-		request.BrokerEpoch = self.Epoch
+		request.BrokerEpoch = r.registered.Epoch
 	}
 	_, err := r.plane.FenceBroker(ctx, request)
 	if err != nil {

@@ -26,13 +26,13 @@ func (r *Registry) run(ctx context.Context) {
 	logged := ""
 	for ctx.Err() == nil {
 		// Only at first: otherwise two brokers with the same name and address would evict each other for ever.
-		request.Restarted = r.config.Transient && !r.registeredBefore
+		request.Restarted = r.config.Transient && r.registered == nil
 		response, err := r.plane.RegisterNodeBroker(ctx, request)
 		switch {
 		case err == nil && response.Error == ops.None:
 			logged = ""
-			r.registeredBefore = true
 			self := newBroker(response.BrokerID, response.BrokerEpoch, r.incarnation, request.Rack, request.Endpoints, request.TLSEndpoint)
+			r.registered = &self
 			registeredAt := time.Now()
 			r.heartbeat(ctx, self)
 			sleep.For(ctx, retryInterval-time.Since(registeredAt))

@@ -71,13 +71,15 @@ type Registry struct {
 	sessionTimer *time.Timer   // fires at sessionEnd
 
 	// lifecycle is held by Start, Suspend, Resume and Leave, and guards ctx, stop and left. It is taken before the other two locks.
-	lifecycle        longlock.Mutex
-	ctx              context.Context    // of Start; nil before
-	stop             context.CancelFunc // ends the registration loop; nil while none runs
-	left             bool
-	running          sync.WaitGroup
-	suspended        atomic.Bool
-	registeredBefore bool // for the registration loop alone
+	lifecycle longlock.Mutex
+	ctx       context.Context    // of Start; nil before
+	stop      context.CancelFunc // ends the registration loop; nil while none runs
+	left      bool
+	running   sync.WaitGroup
+	suspended atomic.Bool
+	// registered is the newest registration, even before its first heartbeat. The registration loop writes it, and deregister reads it
+	// once that loop has ended.
+	registered *Broker
 
 	// notifying guards the fields below. It is held while changed is called, so that the calls keep their order, and is taken before
 	// mu.
@@ -113,6 +115,11 @@ const forever = 100 * 365 * 24 * time.Hour
 // extendSession keeps this broker in service until the given time.
 func (r *Registry) extendSession(self Broker, until time.Time) {
 	r.mu.Lock()
+	if r.started && self.ID != r.self.ID { // a stateless broker has registered again, so cached views have its former id
+		membership := r.Membership()
+		membership.Version++
+		r.membership.Store(&membership)
+	}
 	r.self = self
 	r.isFenced = false
 	r.sessionEnd = until
@@ -183,6 +190,11 @@ func (r *Registry) Apply(e *ops.WatchEvent) {
 // isListed reports whether this node's state has this broker in service, with its present epoch. It needs mu.
 func (r *Registry) isListed() bool {
 	return r.self.Epoch > 0 && r.others[r.self.ID].Epoch == r.self.Epoch
+}
+
+// isSelf also recognizes a new registration of this broker, which the watch may report before the response does. It needs mu.
+func (r *Registry) isSelf(b *Broker) bool {
+	return b.ID == r.self.ID || (b.PeerKey != "" && b.PeerKey == r.config.PeerKey)
 }
 
 func (r *Registry) applyLocked(e *ops.WatchEvent) {
@@ -283,7 +295,7 @@ func (r *Registry) Alive(id int32, epoch int64) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if id == r.self.ID {
-		return epoch == r.self.Epoch && r.serving()
+		return epoch == r.self.Epoch && r.serving() && !r.isFenced
 	}
 	other, known := r.others[id]
 	return known && other.Epoch == epoch
@@ -301,8 +313,8 @@ func (r *Registry) SharesAddress(listener string) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	own := r.self.Listeners[listener]
-	for id, other := range r.others {
-		if id != r.self.ID && own != (Endpoint{}) && other.Listeners[listener] == own {
+	for _, other := range r.others {
+		if !r.isSelf(&other) && own != (Endpoint{}) && other.Listeners[listener] == own {
 			return true
 		}
 	}
@@ -322,12 +334,12 @@ func (r *Registry) List(ctx context.Context) []Broker {
 	defer r.mu.Unlock()
 	r.markKnown(late)
 	var all []Broker
-	for id, other := range r.others {
-		if id != r.self.ID {
+	for _, other := range r.others {
+		if !r.isSelf(&other) {
 			all = append(all, other)
 		}
 	}
-	if r.serving() {
+	if r.serving() && !r.isFenced {
 		all = append(all, r.self)
 	}
 	for i := range all {

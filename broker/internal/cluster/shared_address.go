@@ -32,9 +32,9 @@ func (r *Registry) SharingAnAddress() []Broker {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	var sharing []Broker
-	for id, other := range r.others {
+	for _, other := range r.others {
 		for listener, own := range r.self.Listeners {
-			if id != r.self.ID && other.Listeners[listener] == own {
+			if !r.isSelf(&other) && other.Listeners[listener] == own {
 				sharing = append(sharing, other)
 				break
 			}

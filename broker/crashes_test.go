@@ -57,8 +57,7 @@ func TestFencedBrokerStopsCoordinatingWithoutSeeingItsFencing(t *testing.T) {
 	simtime.Run(t, func(t *testing.T) {
 		p, plane := startNodeBrokers(t)
 		group := p.groupAt(t, 0)
-		former := dialLine(t, p.direct[0])
-		heartbeat := former.joinAlone(group)
+		heartbeat := dialLine(t, p.direct[0]).joinAlone(group)
 
 		plane.isBlind.Store(true)
 		_, err := p.plane.FenceBroker(t.Context(), &ops.FenceBrokerRequest{BrokerID: p.brokers[0].ID()})
@@ -69,7 +68,7 @@ func TestFencedBrokerStopsCoordinatingWithoutSeeingItsFencing(t *testing.T) {
 		require.NoError(t, next.beat(heartbeat), "the group does not rebalance")
 
 		time.Sleep(3 * time.Second)
-		require.Equal(t, kerr.NotCoordinator, former.beat(heartbeat))
+		require.Equal(t, kerr.NotCoordinator.Code, p.brokers[0].groups.Coordinates(t.Context(), group))
 		require.NoError(t, next.beat(heartbeat))
 		require.Len(t, p.brokers[1].brokers.List(t.Context()), 2, "the fenced broker has registered again")
 	})

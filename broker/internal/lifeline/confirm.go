@@ -15,7 +15,30 @@ const pongWait = 100 * time.Millisecond
 // Confirm waits until the brokers in service include none that had crashed before the call. The wait is short and bounded, so a broker
 // that is silent, or that cannot be fenced, may remain.
 func (s *Set) Confirm(ctx context.Context) {
-	// A ping that is already on its way may have been answered just before the crash, so each broker must respond to the next ping.
+	s.pingAll(ctx, everyPong)
+	s.AwaitSuspects(ctx)
+}
+
+// reachesOthers is false if other brokers than the suspect have had working lifelines, and none of them responds now. The fault is then
+// more likely a firewall on this machine, which must not make this broker fence the whole cluster.
+func (s *Set) reachesOthers(ctx context.Context, suspect *line) bool {
+	hasOthers := false
+	s.mu.Lock()
+	for _, l := range s.lines {
+		hasOthers = hasOthers || (l != suspect && l.isPinged && l.hasWorked)
+	}
+	s.mu.Unlock()
+	return !hasOthers || s.pingAll(ctx, firstPong)
+}
+
+// pongsAwaited is how many pongs pingAll waits for.
+type pongsAwaited bool
+
+const everyPong, firstPong pongsAwaited = true, false
+
+// pingAll pings the first brokers, and reports whether any of them has responded. It does not wait for a ping that is overdue.
+func (s *Set) pingAll(ctx context.Context, awaited pongsAwaited) (hasPong bool) {
+	// A ping that is already on its way may have been answered just before a crash, so each broker must respond to the next ping.
 	wanted := map[*line]uint64{}
 	s.mu.Lock()
 	for _, l := range s.lines {
@@ -29,13 +52,20 @@ func (s *Set) Confirm(ctx context.Context) {
 	s.await(ctx, func() (until time.Time) {
 		for l, ping := range wanted {
 			isOverdue := l.pongs < l.pings && time.Since(l.pingedAt) >= pongWait
-			if l.hangUp != nil && l.pongs < ping && !isOverdue {
-				return latest
+			switch {
+			case l.hangUp == nil || isOverdue:
+			case l.pongs < ping:
+				until = latest
+			default:
+				hasPong = true
 			}
 		}
-		return time.Time{}
+		if hasPong && awaited == firstPong {
+			return time.Time{}
+		}
+		return until
 	})
-	s.AwaitSuspects(ctx)
+	return hasPong
 }
 
 // AwaitSuspects waits until each broker that may have crashed has responded or is out of service, but for at most fenceWait.
@@ -73,7 +103,7 @@ func (s *Set) suspect(epoch int64) {
 	s.update(func() {
 		if s.lines[epoch] == nil {
 			l := s.lineToLocked(&all[at], 0)
-			l.demandedAt = time.Now()
+			l.keptUntil = time.Now().Add(demandTTL)
 			l.suspectLocked()
 		}
 	})

@@ -13,6 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/cpnode/cpnode/broker/internal/cluster"
@@ -44,9 +45,10 @@ type process struct {
 	end   context.CancelFunc
 
 	// The world's mu guards these.
-	dialError error
-	thawed    chan struct{} // nil unless the process is frozen
-	accepted  []net.Conn
+	dialError  error
+	isWalledIn bool          // a firewall rejects the connections that the process opens
+	thawed     chan struct{} // nil unless the process is frozen
+	accepted   []net.Conn
 }
 
 func startWorld(t *testing.T, brokers int) (*world, []*process) {
@@ -124,6 +126,9 @@ func (p *process) Dial(ctx context.Context, to *cluster.Broker) (net.Conn, error
 	p.world.mu.Lock()
 	target := p.world.processes[to.PeerAddr]
 	err, isFrozen := target.dialError, target.thawed != nil
+	if p.isWalledIn {
+		err = syscall.ECONNREFUSED
+	}
 	near, far := net.Pipe()
 	if err == nil && !isFrozen {
 		target.accepted = append(target.accepted, far)
@@ -264,6 +269,18 @@ func TestRejectingFirewallFencesEachBrokerOnce(t *testing.T) {
 	})
 }
 
+func TestBrokerThatReachesNoOtherFencesNobody(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w, brokers := startWorld(t, 3)
+		w.change(func() { brokers[0].isWalledIn = true })
+		for _, p := range brokers {
+			p.reset(nil)
+		}
+		time.Sleep(time.Minute)
+		require.Empty(t, w.fenceRequests())
+	})
+}
+
 func TestLateFencingSparesTheRestartedBroker(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w, brokers := startWorld(t, 3)
@@ -299,10 +316,19 @@ func TestLargeClusterHasFewLifelinesAndEveryBrokerWaits(t *testing.T) {
 		require.Equal(t, 1848, lifelines)
 
 		victim, bystander := brokers[100], brokers[50]
+		forwarder := brokers[60]
+		require.NoError(t, forwarder.Failure(&victim.self))
+		time.Sleep(2 * time.Second)
 		victim.kill()
 		time.Sleep(time.Millisecond)
-		bystander.confirm()
-		require.False(t, w.isRegistered(victim))
+		var waiting sync.WaitGroup
+		for _, p := range []*process{bystander, forwarder} {
+			waiting.Go(func() {
+				p.confirm()
+				assert.False(t, w.isRegistered(victim))
+			})
+		}
+		waiting.Wait()
 		require.LessOrEqual(t, len(w.fenceRequests()), maxMonitors)
 	})
 }

@@ -40,7 +40,7 @@ type line struct {
 	// The Set's mu guards the fields below.
 	isWatched  bool      // this broker's role requires the lifeline
 	isPinged   bool      // Confirm waits for a pong
-	demandedAt time.Time // when forwarding or a notice last needed the lifeline
+	keptUntil  time.Time // for forwarding, a check or a notice
 	forwardsAt time.Time // when forwarding last needed the lifeline
 
 	hangUp    context.CancelFunc // closes the open connection; nil if there is none
@@ -123,7 +123,7 @@ func (l *line) recordEnd(wasClosedByPeer, isSilent bool) (isSuspected bool) {
 			l.attempts++
 		}
 		// A broker of release 0.8.0 closes each lifeline before the first pong.
-		isSuspected = wasClosedByPeer && l.hasWorked && l.isWatched
+		isSuspected = wasClosedByPeer && l.hasWorked && l.set.mayFence
 		if isSuspected {
 			l.suspectLocked()
 		}
@@ -148,6 +148,9 @@ func (l *line) nextDelay(retry int) time.Duration {
 func (l *line) fence(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, fenceWait)
 	defer cancel()
+	if !l.set.reachesOthers(ctx, l) {
+		return
+	}
 	if err := l.set.cluster.FenceCrashed(ctx, &l.to); err != nil {
 		l.set.logger.Debug("kafka: cannot fence a crashed broker yet", "broker", l.to.ID, "error", err)
 	}

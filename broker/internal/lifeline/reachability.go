@@ -15,10 +15,14 @@ import (
 // forwardToLocked keeps a lifeline to a broker for forwarding, and requests a ping.
 func (s *Set) forwardToLocked(to *cluster.Broker) *line {
 	l := s.lineToLocked(to, 0)
-	l.demandedAt = time.Now()
-	l.forwardsAt = l.demandedAt
+	l.noteForwardingLocked()
 	wake.One(l.pingWanted)
 	return l
+}
+
+func (l *line) noteForwardingLocked() {
+	l.forwardsAt = time.Now()
+	l.keptUntil = l.forwardsAt.Add(demandTTL)
 }
 
 // Failure returns why a broker cannot be reached, or nil if that is not known. It starts another check, whose result a later call
@@ -29,19 +33,28 @@ func (s *Set) Failure(to *cluster.Broker) error {
 	return s.forwardToLocked(to).failure
 }
 
-// Check is like Failure, but waits for the result of the new check.
+// checkWait bounds a check, which may begin during the pause before a dial.
+const checkWait = redialInterval + peerlink.Timeout
+
+// Check is like Failure, but waits for the result of the new check. A lifeline that works is not kept for later checks.
 func (s *Set) Check(ctx context.Context, to *cluster.Broker) error {
+	latest := time.Now().Add(checkWait)
 	s.mu.Lock()
-	l := s.forwardToLocked(to)
+	l := s.lineToLocked(to, 0)
+	if l.keptUntil.Before(latest) {
+		l.keptUntil = latest
+	}
+	wake.One(l.pingWanted)
 	attempts := l.attempts
 	s.mu.Unlock()
-	latest := time.Now().Add(redialInterval + peerlink.Timeout)
 	err := errNoPong
 	s.await(ctx, func() time.Time {
 		if l.attempts == attempts {
 			return latest
 		}
-		err = l.failure
+		if err = l.failure; err != nil {
+			l.noteForwardingLocked()
+		}
 		return time.Time{}
 	})
 	return err
@@ -69,8 +82,7 @@ func (s *Set) Unreachable() error {
 		if l.failure == nil || time.Since(l.forwardsAt) > demandTTL {
 			continue
 		}
-		l.demandedAt = time.Now() // the problem is reported until it ends
-		l.forwardsAt = l.demandedAt
+		l.noteForwardingLocked() // the problem is reported until it ends
 		if first == nil || l.to.ID < first.to.ID {
 			first = l
 		}

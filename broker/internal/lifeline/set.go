@@ -47,6 +47,7 @@ type Set struct {
 	mu        sync.Mutex
 	lines     map[int64]*line // by the epoch of the other broker
 	watchers  map[*watcher]struct{}
+	mayFence  bool
 	isMonitor bool
 	isClosed  bool
 }
@@ -86,6 +87,7 @@ func (s *Set) review(all []cluster.Broker, mayFence bool) {
 	all = slices.DeleteFunc(all, func(b cluster.Broker) bool { return b.PeerKey == "" })
 	self := slices.IndexFunc(all, func(b cluster.Broker) bool { return b.PeerKey == s.ownKey })
 	s.update(func() {
+		s.mayFence = mayFence
 		s.isMonitor = mayFence && self >= 0 && self < maxMonitors
 		needed := map[*line]bool{}
 		for rank := range all {
@@ -103,7 +105,7 @@ func (s *Set) review(all []cluster.Broker, mayFence bool) {
 		}
 		for epoch, l := range s.lines {
 			isWatched, isInService := needed[l]
-			if !isWatched && (!isInService || time.Since(l.demandedAt) > demandTTL) {
+			if !isWatched && (!isInService || time.Now().After(l.keptUntil)) {
 				l.stop()
 				delete(s.lines, epoch)
 			}

@@ -12,7 +12,7 @@ import (
 
 var mutations = slices.Concat(nodeMutations, tierMutations, gateMutations, groupMutations, trashMutations, epochMutations, accessMutations, inlineMutations, portMutations, readMutations,
 	recordMutations, mergeMutations, compactionMutations, transactionMutations, transactionReadMutations, transactionPortMutations, storeHealthMutations, remoteMutations,
-	registryMutations, drainMutations, shareMutations, icebergMutations, electionMutations)
+	registryMutations, drainMutations, shareMutations, icebergMutations, electionMutations, lifelineMutations)
 
 func main() { mutation.Main(mutations, 2) }
 

@@ -53,7 +53,7 @@ var groupMutations = []mutation.Row{
 		"if len(b.parts) > 0 {\n\t\tq.turns = append([]*backlog{b}, q.turns...)",
 		test("./broker/group", "TestGroupsTakeTurnsToCommit")},
 	{"consumer protocol: each coordinator gives a whole session", "broker/group/consumer.go",
-		"Add(c.sessionOf(m) - m.Silent)", "Add(c.sessionOf(m))", test("./broker/group", "TestConsumerProtocol/silence")},
+		"Add(session - m.Silent)", "Add(session)", test("./broker/group", "TestConsumerProtocol/silence")},
 	{"consumer protocol: a lagging watch takes partitions away", "broker/group/resolver.go",
 		"if e.Topic != nil {", "if e.Topic != nil && e.Partitions < 0 {", test("./broker/group", "TestConsumerProtocol/topics")},
 	{"consumer protocol: old epoch commits any partition", "broker/group/reconcile.go",

@@ -11,7 +11,7 @@ var portMutations = []mutation.Row{
 		"o.Metadata = o.Metadata",
 		test("./broker", "TestControlPlaneAcceptsWhatThePortAccepts|TestBadNames")},
 	{"port: each coordinator gives a silent member a whole session", "broker/group/silence.go",
-		"m.deadline = now.Add(m.session - silent)",
+		"m.deadline = m.silentSince.Add(g.term.unheardTimeout(m.session))",
 		"m.deadline = now.Add(m.session)", test("./broker/group", "TestSilenceOutlivesCoordinators")},
 	{"port: a group that was stored as an outline goes on", "broker/group/state_size.go",
 		"o.Rebalancing = true", "o.Rebalancing = false", test("./broker/group", "TestGroupThatDoesNotFit")},

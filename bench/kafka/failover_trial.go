@@ -21,6 +21,8 @@ import (
 )
 
 const (
+	// startLimit bounds the wait for new clients. The first trial includes the start of the JVM, which is slow on a busy machine.
+	startLimit = 3 * time.Minute
 	// minClientAge is how long the clients run before a fault. franz-go delays a metadata request until its previous one is 5 s old,
 	// which would prolong the pause of a client that has just started.
 	minClientAge = 5500 * time.Millisecond
@@ -157,7 +159,7 @@ func (t *failoverTrial) startClients(ctx context.Context) error {
 		}
 	}
 	began := now()
-	if late, err := t.awaitProgress(ctx, t.clients, began, localcluster.Patience); err != nil || len(late) > 0 {
+	if late, err := t.awaitProgress(ctx, t.clients, began, startLimit); err != nil || len(late) > 0 {
 		if err == nil {
 			err = fmt.Errorf("%s makes no progress before the fault: %s", late[0].name, late[0].errorText())
 		}

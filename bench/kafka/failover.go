@@ -65,13 +65,24 @@ func kafkaScenario() failoverScenario {
 }
 
 // timeoutScenarios measure what the recommended timeouts gain, and that they are safe on a slow bucket.
+//
+// The scenarios use TLS, as a cluster of `cpnode init` does. The kernel still accepts connections for a frozen process, so only the TLS
+// handshake makes a new connection time out as it would with a machine that has vanished.
 func timeoutScenarios() []failoverScenario {
 	nodes := []victimRole{followerVictim, leaderVictim}
 	return []failoverScenario{
-		{name: "silent", title: "a node is frozen; default timeouts", fault: faultFreeze, victims: nodes, trials: 4},
-		{name: "silent-tuned", title: "a node is frozen; recommended timeouts", fault: faultFreeze, victims: nodes, trials: 4, tuned: true},
-		{name: "slow-bucket", title: fmt.Sprintf("a PUT takes %.0f s; recommended timeouts", slowPut.Seconds()),
-			fault: faultSlowBucket, victims: []victimRole{followerVictim}, trials: 2, tuned: true},
+		{
+			name: "silent", title: "a node is frozen; default timeouts",
+			fault: faultFreeze, victims: nodes, trials: 4, secure: true,
+		},
+		{
+			name: "silent-tuned", title: "a node is frozen; recommended timeouts",
+			fault: faultFreeze, victims: nodes, trials: 4, secure: true, tuned: true,
+		},
+		{
+			name: "slow-bucket", title: fmt.Sprintf("a PUT takes %.0f s; recommended timeouts", slowPut.Seconds()),
+			fault: faultSlowBucket, victims: []victimRole{followerVictim}, trials: 2, secure: true, tuned: true,
+		},
 	}
 }
 

@@ -55,22 +55,22 @@ func failoverLibraries() []failoverLibrary {
 		{
 			name: "java", program: java,
 			roles:    []clientRole{producerRole, transactionsRole, classicRole, consumerRole, shareRole, streamsRole},
-			timeouts: []string{},
+			timeouts: []string{"request.timeout.ms=10000", "socket.connection.setup.timeout.ms=3000"},
 		},
 		{
 			name: "librdkafka", program: librdkafka,
 			roles:    []clientRole{producerRole, transactionsRole, classicRole, consumerRole},
-			timeouts: []string{},
+			timeouts: []string{"socket.timeout.ms=10000", "enable.idempotence=true"},
 		},
 		{
 			name: "franz-go", program: franzGo,
 			roles:    []clientRole{producerRole, transactionsRole, classicRole, consumerRole, shareRole},
-			timeouts: []string{},
+			timeouts: []string{"RequestTimeoutOverhead=3s", "DialTimeout=1s", "MetadataMinAge=1s", "MetadataMaxAge=5s"},
 		},
 		{
 			name: "sarama", program: sarama,
 			roles:    []clientRole{producerRole, classicRole},
-			timeouts: []string{},
+			timeouts: []string{"Net.ReadTimeout=10s", "Net.DialTimeout=3s", "Producer.Idempotent=true"},
 		},
 	}
 }

@@ -2,7 +2,9 @@ package kafka
 
 import (
 	"maps"
+	"os"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -82,5 +84,13 @@ func TestFailoverOptionsAreValidated(t *testing.T) {
 	require.ErrorContains(t, Options{Kills: -1}.Validate(), "--kills")
 	for _, setting := range []string{"debug=broker", "kafkajs:a=b", "java:a", "java:=b"} {
 		require.ErrorContains(t, Options{ClientConfig: []string{setting}}.Validate(), "--client-config", setting)
+	}
+}
+
+func TestTheGuideRecommendsTheMeasuredTimeouts(t *testing.T) {
+	guide, err := os.ReadFile("../../docs/guide/connecting.md")
+	require.NoError(t, err)
+	for _, library := range failoverLibraries() {
+		require.Contains(t, string(guide), " `"+strings.Join(library.timeouts, "`, `")+"` |\n", library.name)
 	}
 }

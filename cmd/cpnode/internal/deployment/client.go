@@ -98,6 +98,24 @@ sasl.username=%s
 sasl.password=%s
 `
 
+// The timeouts shorten a client's pause when a broker's machine vanishes. docs/guide/connecting.md explains them, and the benchmark's
+// failover workloads measure them.
+//
+// A request timeout must exceed the time of a slow upload, and must come with idempotence, because the retry of a request that has
+// timed out can duplicate or reorder records. Java's producer is idempotent by default. Setting that explicitly would only make
+// Java reject acks=1. librdkafka gets no socket.connection.setup.timeout.ms, because versions before 1.9 reject the key.
+const (
+	javaTimeouts = `# Leave a broker sooner if its machine vanishes. Remove request.timeout.ms for a producer without idempotence or acks=all.
+request.timeout.ms=10000
+socket.connection.setup.timeout.ms=3000
+`
+	librdkafkaTimeouts = `# Leave a broker sooner if its machine vanishes. A producer needs both settings or neither: without idempotence, a timeout
+# can duplicate records. A consumer logs that it ignores enable.idempotence.
+socket.timeout.ms=10000
+enable.idempotence=true
+`
+)
+
 func addClient(files tree, dir string, t *topology, user string, password []byte) error {
 	ca, err := filepath.Abs(filepath.Join(dir, caFile)) // clients resolve a relative path in their working directory
 	if err != nil {
@@ -112,6 +130,8 @@ func addClient(files tree, dir string, t *topology, user string, password []byte
 	if ofLibrdkafka != access.Plain {
 		files[names.Librdkafka] = append(files[names.Librdkafka], "# SCRAM needs librdkafka 2.6.1 or later.\n"...)
 	}
+	files[names.Java] = append(files[names.Java], javaTimeouts...)
+	files[names.Librdkafka] = append(files[names.Librdkafka], librdkafkaTimeouts...)
 	return nil
 }
 

@@ -151,6 +151,10 @@ func (s failoverScenario) measure(ctx context.Context, r *run) (results failover
 				return fmt.Errorf("trial %d: %w", i+1, err)
 			}
 			fmt.Fprint(os.Stderr, result.breakdown())
+			// Apache Kafka may lose records of sarama, whose default is acks=1.
+			if result.hasLoss() && !s.onKafka() {
+				return fmt.Errorf("trial %d has lost records", i+1)
+			}
 			results = append(results, result)
 		}
 		results.report(r, s)

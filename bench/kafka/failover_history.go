@@ -97,6 +97,7 @@ type clientResult struct {
 	pause                                     time.Duration
 	stuck                                     bool // the client had not recovered when the trial ended
 	failed, duplicated, reordered, rebalances int
+	lost                                      int // records that were acknowledged but not stored, or that a consumer has skipped
 	firstError                                string
 }
 
@@ -127,14 +128,14 @@ func (h *clientHistory) observe(faultAt, end time.Duration) clientResult {
 	return result
 }
 
-// countRecords completes the result of a stopped client. stored has the records of a writing client's topic, in the order of their
-// offsets. It fails if an acknowledged record is missing there, or if a member of a group has skipped a record.
-func (h *clientHistory) countRecords(result *clientResult, stored []numberedRecord) error {
+// countRecords completes the result of a stopped client. stored has the records of a writing client's topic, in the order of their offsets.
+func (h *clientHistory) countRecords(result *clientResult, stored []numberedRecord) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	result.failed, result.firstError = h.failed, h.firstError
 	if !h.role.writes() {
-		return h.countDeliveries(result)
+		h.countDeliveries(result)
+		return
 	}
 	seen, highest := map[numberedRecord]bool{}, map[int]int{}
 	for _, r := range stored {
@@ -148,20 +149,23 @@ func (h *clientHistory) countRecords(result *clientResult, stored []numberedReco
 	}
 	for r := range h.done {
 		if !seen[r] {
-			return fmt.Errorf("%s: the acknowledged record %d of partition %d is lost", h.clientKind, r.number, r.partition)
+			result.lost++
 		}
 	}
-	return nil
 }
 
-func (h *clientHistory) countDeliveries(result *clientResult) error {
-	// A share group receives the records that were locked at the fault only after newer records, and a table has no records here.
-	readsInOrder := h.role != shareRole && h.role != tableRole
+func (h *clientHistory) countDeliveries(result *clientResult) {
+	highest := map[int]int{}
 	for r, deliveries := range h.done {
 		result.duplicated += deliveries - 1
-		if readsInOrder && r.number > 0 && h.done[numberedRecord{r.partition, r.number - 1}] == 0 {
-			return fmt.Errorf("%s: record %d of partition %d was skipped", h.clientKind, r.number-1, r.partition)
-		}
+		highest[r.partition] = max(highest[r.partition], r.number)
 	}
-	return nil
+	// A share group begins at the end of the topic, and receives the records that were locked at the fault after newer records.
+	if h.role == shareRole {
+		return
+	}
+	for _, number := range highest {
+		result.lost += number + 1
+	}
+	result.lost -= len(h.done)
 }

@@ -34,10 +34,15 @@ func (t trialResult) breakdown() string {
 	return b.String()
 }
 
+func (t trialResult) hasLoss() bool {
+	return slices.ContainsFunc(t.clients, func(c clientResult) bool { return c.lost > 0 })
+}
+
 // countsOf lists the sums that are not zero.
 func countsOf(results []clientResult) string {
-	var failed, duplicated, reordered, rebalances, stuck int
+	var lost, failed, duplicated, reordered, rebalances, stuck int
 	for _, c := range results {
+		lost += c.lost
 		failed += c.failed
 		duplicated += c.duplicated
 		reordered += c.reordered
@@ -52,6 +57,7 @@ func countsOf(results []clientResult) string {
 			parts = append(parts, fmt.Sprint(what, ": ", count))
 		}
 	}
+	add("lost", lost)
 	add("failed", failed)
 	add("duplicated", duplicated)
 	add("reordered", reordered)

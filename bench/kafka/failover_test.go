@@ -47,18 +47,20 @@ func TestOnlyRebalancesDuringTheObservationCount(t *testing.T) {
 
 func TestCountRecordsOfAWriter(t *testing.T) {
 	h := historyOf(producerRole, map[time.Duration]string{1: "done 0 0", 2: "done 0 1", 3: "done 0 2", 4: "done 1 0", 5: "failed 1 1 refused"})
-	var result clientResult
-	require.NoError(t, h.countRecords(&result, []numberedRecord{{0, 0}, {0, 2}, {0, 1}, {0, 2}, {0, 0}, {1, 0}}))
-	require.Equal(t, "failed: 1, duplicated: 2, reordered: 1", countsOf([]clientResult{result}))
-	require.ErrorContains(t, h.countRecords(&result, []numberedRecord{{0, 0}, {0, 1}, {0, 2}}), "record 0 of partition 1 is lost")
+	require.Equal(t, "failed: 1, duplicated: 2, reordered: 1", countsAfter(h, []numberedRecord{{0, 0}, {0, 2}, {0, 1}, {0, 2}, {0, 0}, {1, 0}}))
+	require.Equal(t, "lost: 1, failed: 1", countsAfter(h, []numberedRecord{{0, 0}, {0, 1}, {0, 2}}))
 }
 
 func TestCountRecordsOfAReader(t *testing.T) {
-	events := map[time.Duration]string{1: "done 0 0", 2: "done 0 0", 3: "done 0 2"}
+	events := map[time.Duration]string{1: "done 0 0", 2: "done 0 0", 3: "done 0 3", 4: "done 1 0"}
+	require.Equal(t, "duplicated: 1", countsAfter(historyOf(shareRole, events), nil))
+	require.Equal(t, "lost: 2, duplicated: 1", countsAfter(historyOf(classicRole, events), nil))
+}
+
+func countsAfter(h *clientHistory, stored []numberedRecord) string {
 	var result clientResult
-	require.NoError(t, historyOf(shareRole, events).countRecords(&result, nil))
-	require.Equal(t, 1, result.duplicated)
-	require.ErrorContains(t, historyOf(classicRole, events).countRecords(&result, nil), "record 1 of partition 0 was skipped")
+	h.countRecords(&result, stored)
+	return countsOf([]clientResult{result})
 }
 
 func TestOneKillInTenMayMissTheTarget(t *testing.T) {

@@ -273,7 +273,8 @@ func (t *failoverTrial) finish(ctx context.Context, results []clientResult) erro
 					return fmt.Errorf("reading %s: %w", c.name, err)
 				}
 			}
-			return c.countRecords(&results[i], stored)
+			c.countRecords(&results[i], stored)
+			return nil
 		})
 	}
 	return counting.Wait()

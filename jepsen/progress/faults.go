@@ -35,7 +35,7 @@ var sicknesses = []struct {
 	{nemesis.SlowBucket, slowed},
 	{nemesis.ThrottledBucket, throttled},
 	{nemesis.SilentBucket, silenced},
-	{nemesis.Killed, verify.Expectation{Reaction: verify.Withdraws, Crash: true}},
+	{nemesis.Killed, verify.Expectation{Reaction: verify.Withdraws, Crash: true, Killed: true}},
 	{nemesis.HungDisk, withoutDisk},
 	{nemesis.DropsOutgoing, withoutPeers},
 	{nemesis.DropsIncoming, withoutPeers},

@@ -15,8 +15,10 @@ var progressBugs = []mutation.Row{
 	{"progress: a leader without the bucket stays leader", "server/internal/health/watcher.go",
 		`if !isUnhealthyLeader || to == "" ||`, `if !isUnhealthyLeader || to != w.Name ||`,
 		progress("failing-bucket-leader", verify.RecoveryPoint)},
-	{"progress: the session of a dead broker never expires", "api/sessions/sessions.go",
-		"if silence <= s.config.Timeout {", "if silence <= time.Hour {", progress("killed-follower", verify.Paused)},
+	{"progress: the session of a silent broker never expires", "api/sessions/sessions.go",
+		"if silence <= s.config.Timeout {", "if silence <= time.Hour {", progress("drops-outgoing-follower", verify.StaysListed)},
+	{"progress: a killed broker keeps its session", "broker/crashes.go",
+		"featureLevel() >= ops.FastFencingLevel", "featureLevel() < ops.FastFencingLevel", progress("killed-follower", verify.Paused)},
 }
 
 // progress finds a bug with one fault of that workload.

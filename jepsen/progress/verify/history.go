@@ -89,6 +89,8 @@ type Expectation struct {
 	ClientsCutOff bool
 	// Crash says that a broker goes without a drain, which costs the consumers of kafka-go their membership.
 	Crash bool
+	// Killed means that one process ends, and its machine refuses connections. MaxPauseAfterKill then applies.
+	Killed bool
 	// Outage says that a broker freezes, or that the quorum may be lost. Some clients have no healthy way then, so pauses count
 	// from the end of the fault.
 	Outage bool

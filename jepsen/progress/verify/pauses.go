@@ -32,7 +32,7 @@ func (c *checker) checkPauses() {
 		longest := Pause{Stream: s}
 		for _, gap := range s.gaps(c.Watched) {
 			longest.Length = max(longest.Length, gap.length())
-			if c.charged(s, gap) > MaxPause {
+			if c.charged(s, gap) > c.maxPause(s) {
 				c.fail(Paused, "%s, partition %d: %s from %s on", s.Client(), s.Partition, short(gap.length()), short(gap.Begin))
 			}
 		}
@@ -63,9 +63,18 @@ func (c *checker) charged(s *Stream, gap Span) time.Duration {
 	case c.Want.Outage, c.Want.NoHealthyBucket && s.Route == Bucket:
 		gap = gap.within(Span{c.Fault.End, c.Watched.End})
 	}
-	rejoinsSlowly := s.Library == "kafka-go" || s.Library == "kafkajs"
-	if c.Want.Crash && s.Consumer && rejoinsSlowly {
+	if c.Want.Crash && s.Consumer && s.recoversSlowly() {
 		return c.net(gap) - SlowRejoin
 	}
 	return c.net(gap)
 }
+
+func (c *checker) maxPause(s *Stream) time.Duration {
+	if c.Want.Killed && !s.recoversSlowly() {
+		return MaxPauseAfterKill
+	}
+	return MaxPause
+}
+
+// recoversSlowly reports whether the library's own backoff, and not the cluster, determines its pause after a crash.
+func (s *Stream) recoversSlowly() bool { return s.Library == "kafka-go" || s.Library == "kafkajs" }

@@ -12,8 +12,11 @@ import (
 
 // The bounds that hold with default settings.
 const (
-	MaxPause         = 20 * time.Second
-	MaxRecoveryPoint = 30 * time.Second
+	MaxPause = 20 * time.Second
+	// MaxPauseAfterKill is below a broker's session, so only a fencing on evidence meets it. It has room for the 5 s that franz-go
+	// may wait between two Metadata requests.
+	MaxPauseAfterKill = 7 * time.Second
+	MaxRecoveryPoint  = 30 * time.Second
 	// MinUtilization is the share of an overloaded bucket's bandwidth that must end in acknowledged records.
 	MinUtilization = 0.8
 )

@@ -108,10 +108,21 @@ func inOutage(library string, until time.Duration) func(*Episode) {
 	}
 }
 
+func afterKill(library string, until time.Duration) func(*Episode) {
+	return func(e *Episode) {
+		e.Want.Killed = true
+		e.Streams[0].Library = library
+		pause(&e.Streams[0], 101, until)
+	}
+}
+
 func TestPauses(t *testing.T) {
 	requireViolations(t, []doctored{
 		{"at the bound", "", func(e *Episode) { pause(&e.Streams[1], 101, 121) }},
 		{"above the bound", Paused, func(e *Episode) { pause(&e.Streams[1], 101, 122) }},
+		{"at the bound of a kill", "", afterKill("franz-go", 108)},
+		{"above the bound of a kill", Paused, afterKill("franz-go", 109)},
+		{"of kafkajs after a kill", "", afterKill("kafkajs", 121)},
 		{"from the beginning", Paused, func(e *Episode) { pause(&e.Streams[0], 0, 121) }},
 		{"open at the end", Paused, func(e *Episode) { pause(&e.Streams[0], 159, 999) }},
 		{"on a starved machine", "", func(e *Episode) {

@@ -53,3 +53,8 @@ func withoutStableListing(by tool) mutation.Catcher {
 func withoutFirstSequenceCheck(by tool) mutation.Catcher {
 	return also{overlay.Change{File: "broker/internal/write/commit.go", Old: "registered && isFirst", New: "(registered || isFirst)"}, by}
 }
+
+// withoutWatchedFencing keeps a broker from seeing its own fencing in the watch, after which it would give up its groups.
+func withoutWatchedFencing(by mutation.Catcher) also {
+	return also{overlay.Change{File: "broker/internal/cluster/registry.go", Old: "\tif wasFenced {", New: "\tif wasFenced && epoch < 0 {"}, by}
+}

@@ -72,6 +72,12 @@ var simulatedBugs = []mutation.Row{
 		"if isLast || !b.expectsStandby.Load() {", withFeature("clean-shutdown", "has skipped its drain")},
 	{"simulated: giving up records ignores a rejected row", "scrub/give_up.go",
 		"if b.Error == ops.None {", "if b.Error == ops.None || len(rows) > 0 {", withFeature("give-up", "give-up reports success")},
+	{"simulated: an epoch survives its fencing", "ops/brokers_fence.go",
+		"newEpoch: retiresEpoch}", "newEpoch: retiresEpoch && b.Epoch < 0}",
+		withoutWatchedFencing(withFeature("fencing", "a partition has two owners"))},
+	{"simulated: a fencing hits the restarted broker", "broker/crashes.go",
+		"BrokerID: crashed.ID, BrokerEpoch: crashed.Epoch, Crashed: true}", "BrokerID: crashed.ID}",
+		withFeature("fencing", "a running broker is fenced without cause")},
 }
 
 // clusters finds a bug within ten minutes of long seeds.

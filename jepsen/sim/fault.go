@@ -61,6 +61,9 @@ const (
 	KillInCommit  Kind = "kill in commit" // while the commit of an object that it has uploaded is in flight
 	StopInCommit  Kind = "stop in commit" // the same with a proper stop, but without a drain
 	CutInCommit   Kind = "cut in commit"  // or it hears nothing from then on
+	Firewall      Kind = "firewall"       // connections between machines are reset and refused, as if a process had ended
+	Fence         Kind = "fence"          // fence-broker for a running broker
+	QuickRestart  Kind = "quick restart"  // kill -9, and a report of the crash that arrives after the restart
 )
 
 // The values of Fault.Node that are no machine's number.
@@ -105,12 +108,14 @@ func (f Fault) detail() string {
 		return fmt.Sprintf(", to %d nodes from %s on", f.Arg, machineName(f.To))
 	case KillAtLog, KillAtState, PowerAtLog, PowerAtState:
 		return fmt.Sprintf(", at write %d", f.Arg)
-	case SlowNet, SlowLog, Clock, WrongBoot, BucketSlow, BucketLags, LateApply:
+	case SlowNet, SlowLog, Clock, WrongBoot, BucketSlow, BucketLags, LateApply, Fence, QuickRestart:
 		return fmt.Sprintf(", by %d ms", f.Arg)
 	case BucketFails, BucketSilent, BucketUnsure, BucketBusy, LostReplies, LateRequests:
 		return fmt.Sprintf(", %d %% of the requests", f.Arg)
 	case KillInCommit, StopInCommit, CutInCommit:
 		return ", of an object with " + uploaders[f.Arg]
+	case Firewall:
+		return ", for " + firewallShapes[f.Arg].name
 	case BucketNarrow:
 		return fmt.Sprintf(", %d KiB/s", f.Arg)
 	case BucketReplica:

@@ -35,6 +35,8 @@ type machine struct {
 	excused atomic.Bool
 	// lied says that its disk has forgotten records of the state.
 	lied atomic.Bool
+	// mayBeFenced is true once a firewall or an operator has had the chance to fence the machine's running broker.
+	mayBeFenced atomic.Bool
 	// retired says that no further process is started.
 	retired atomic.Bool
 	orders  chan order

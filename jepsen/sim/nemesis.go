@@ -111,6 +111,12 @@ func (n *nemesis) carryOut(ctx context.Context, f Fault) bool {
 		at.skew.Add(-int64(ms(f.Arg)))
 	case KillInCommit, StopInCommit, CutInCommit:
 		return n.interruptCommit(ctx, at, f)
+	case Firewall:
+		n.reject(ctx, at, f)
+	case Fence:
+		return n.fence(ctx, at, f)
+	case QuickRestart:
+		return n.restartQuickly(ctx, at, f)
 	case LateApply:
 		at.lag.Add(int64(ms(f.Arg)))
 		sleep.For(ctx, f.For)

@@ -83,6 +83,9 @@ func (s *Scenario) planStorm(r *rand.Rand) {
 		}
 		s.Faults = append(s.Faults, f)
 	}
+	for range r.IntN(3) {
+		s.Faults = append(s.Faults, s.fencingFault(r, oneOf(r, fencingKinds...), ms(r.Int64N(Length.Milliseconds()))))
+	}
 	s.sortFaults()
 }
 

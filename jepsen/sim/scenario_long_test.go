@@ -27,7 +27,7 @@ func TestScenariosWithBrokers(t *testing.T) {
 		}
 	}
 	require.InDelta(t, seeds*3/5, calm, seeds/10)
-	require.Len(t, kinds, len(weights)+len(bucketKinds)+len([]Kind{Join, Leave, Lose, BucketReplica}))
+	require.Len(t, kinds, len(weights)+len(bucketKinds)+len(fencingKinds)+len([]Kind{Join, Leave, Lose, BucketReplica}))
 }
 
 func seconds(begin, end time.Duration) verify.Span {

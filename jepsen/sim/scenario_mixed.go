@@ -48,6 +48,9 @@ func GenerateMixed(seed uint64, with ...mix.Feature) *Scenario {
 		s.Diskless = r.IntN(2)
 	}
 	s.Limits = drawLimits(r)
+	if s.Mix.Has(mix.Fencing) {
+		s.provokeFencing(r)
+	}
 	if s.Mix.Has(mix.UnknownCommits) {
 		s.provokeUnknownCommits(r)
 	}
@@ -81,6 +84,41 @@ func (s *Scenario) provokeUnknownCommits(r *rand.Rand) {
 	s.Limits.InlineBytes = 8 << 10
 	kind := oneOf(r, LateRequests, LateRequests, LostReplies)
 	s.Faults = append(s.Faults, Fault{Kind: kind, Node: Leader, For: mixedLength - 2*time.Second, Arg: percent})
+}
+
+// provokeFencing gives the cluster at least three brokers, and adds faults that fence a running or restarted broker.
+func (s *Scenario) provokeFencing(r *rand.Rand) {
+	s.Nodes = oneOf(r, 1, 3, 3, 5)
+	s.Diskless = r.IntN(2)
+	if s.Nodes == 1 {
+		s.Diskless = 2
+	}
+	for range 1 + r.IntN(3) {
+		at := ms(2000 + r.Int64N((mixedLength - 5*time.Second).Milliseconds()))
+		s.Faults = append(s.Faults, s.fencingFault(r, oneOf(r, fencingKinds...), at))
+	}
+	// A later fault would end a stale coordinator before its successor has removed any member, so one fencing comes last.
+	s.Faults = append(s.Faults, s.fencingFault(r, Fence, mixedLength-time.Second))
+}
+
+// fencingKinds need at least two machines.
+var fencingKinds = []Kind{Firewall, Fence, QuickRestart}
+
+func (s *Scenario) fencingFault(r *rand.Rand, kind Kind, at time.Duration) Fault {
+	machines := s.Nodes + s.Diskless
+	f := Fault{Kind: kind, At: at, Node: r.IntN(machines), To: r.IntN(machines)}
+	switch kind {
+	case Firewall:
+		f.Arg = r.Int64N(int64(len(firewallShapes)))
+		f.For = ms(oneOf[int64](r, 20, 500, 2000, 7000))
+	case Fence:
+		f.Arg = oneOf[int64](r, 0, 0, 1500, 7000)
+		f.For = ms(f.Arg)
+	case QuickRestart:
+		f.Arg = oneOf[int64](r, 0, 500, 1000, 1500)
+		f.For = time.Second
+	}
+	return f
 }
 
 // slowCommits makes a commit take longer than an upload, so that a producer's inline batches race with its objects. The other faults

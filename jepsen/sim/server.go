@@ -2,6 +2,7 @@ package sim
 
 import (
 	"context"
+	"log/slog"
 	"net/netip"
 	"time"
 
@@ -67,7 +68,7 @@ func (m *machine) serverConfig(p *process) server.Config {
 	c.HTTPAddr = m.addr(httpPort)
 	c.KafkaAddr = m.addr(kafkaPort)
 	c.Objects = m.bucket.Load().NewClient(p.over)
-	c.Logger = m.logger()
+	c.Logger = slog.New(fencingCheck{m.logger().Handler(), m, p})
 	c.Registry = prometheus.NewRegistry()
 	p.metrics = c.Registry
 

@@ -21,6 +21,7 @@ const (
 	givenUp         = "the records of a lost object are given up"
 	strandedNamed   = "the status names objects that lie only in a replica"
 	readsForwarded  = "the bucket forwards reads to a replica"
+	fencedFalsely   = "a running broker notices that it is fenced"
 )
 
 // The situations of corruption and repair.
@@ -83,6 +84,7 @@ var countedSituations = map[string]string{
 	"cpnode_schema_registry_conflicts_total":   "two registrations race",
 	"cpnode_table_failures_total":              "a table's round fails",
 	"cpnode_leader_yields_total":               "an unfit leader hands over",
+	"cpnode_broker_crashes_total":              "a broker is fenced on evidence of a crash",
 	"cpnode_archive_errors_total":              "the archive fails",
 	"cpnode_mirror_failures_total":             "a step of the mirror fails",
 	"cpnode_mirror_rebuilt_bytes_total":        "the mirror rebuilds a merged object",
@@ -96,7 +98,7 @@ func Situations() []string {
 		repairedByLeader, repairedOnRead, repairedByNextLeader, repairOvertaken, inaccessibleListed, storeFaultIgnored, unreadableGivenUp,
 		leadershipHandedOver, stoppedWithoutBucket, stoppedWithoutPlane,
 		renamedInGlue, erasureAwaitsGlue, drilledBesideGlue, glueTakenOver,
-		moveRejected, moveBehindInline, moveOvertaken,
+		moveRejected, moveBehindInline, moveOvertaken, fencedFalsely,
 	}
 	for _, symptom := range symptomsOfCorruption {
 		all = append(all, repairedSymptom(symptom))

@@ -157,6 +157,7 @@ func (g *generation) startRaces() {
 		{UnknownCommits, 1, (*actor).produceAtStatelessBrokers},
 		{IdlePartitions, 2, (*actor).watchIdlePartition},
 		{PendingOffsets, 1, (*actor).runZombies},
+		{Fencing, 4, (*actor).contestPartitions},
 	} {
 		for i := 0; i < row.actors && g.plan.Has(row.feature); i++ {
 			g.read(fmt.Sprint(row.feature, "-", i), row.work)

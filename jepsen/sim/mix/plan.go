@@ -50,6 +50,7 @@ const (
 	UnknownCommits  Feature = "unknown-commits" // of offsets, and of records at a stateless broker
 	IdlePartitions  Feature = "idle-partitions"
 	CleanShutdown   Feature = "clean-shutdown"
+	Fencing         Feature = "fencing" // of running brokers, and of brokers that have restarted
 
 	// These are workloads of the fault runner.
 	Copiers      Feature = "copiers"
@@ -67,7 +68,7 @@ var percentages = []struct {
 	{Registry, 15}, {Tables, 22}, {Upserts, 22}, {Rewrites, 40}, {Erasures, 40}, {Mirror, 22}, {Restore, 25},
 	{Copiers, 18}, {GroupMembers, 20}, {ShareMembers, 18}, {Damage, 50}, {OffsetsFeed, 25}, {StreamsGroups, 12},
 	{ReplacedMembers, 40}, {PendingOffsets, 40}, {UnknownCommits, 20}, {IdlePartitions, 30}, {CleanShutdown, 35}, {GiveUp, 30},
-	{IcebergV3, 50}, {Glue, 40},
+	{IcebergV3, 50}, {Glue, 40}, {Fencing, 15},
 }
 
 // Features returns all that there are.

@@ -62,8 +62,15 @@ func (m *rawMember) reset() {
 	m.isSynced = false
 }
 
-// step sends a heartbeat, or takes a classic member through a rebalance. It reports whether the group has removed the member.
-func (m *rawMember) step(ctx context.Context) (isRemoved bool) {
+// step is request, and reports whether the group has removed the member.
+func (m *rawMember) step(ctx context.Context) (isRemoved bool) { return isRemoval(m.request(ctx)) }
+
+func isRemoval(err error) bool {
+	return isAnyOf(err, kerr.UnknownMemberID, kerr.FencedMemberEpoch, kerr.FencedInstanceID)
+}
+
+// request sends a heartbeat, or takes a classic member through a rebalance.
+func (m *rawMember) request(ctx context.Context) error {
 	err := attempt(ctx, func(ctx context.Context) {
 		switch {
 		case m.protocol != classicProtocol:
@@ -79,7 +86,7 @@ func (m *rawMember) step(ctx context.Context) (isRemoved bool) {
 	if isAnyOf(err, kerr.RebalanceInProgress, kerr.IllegalGeneration) {
 		m.isSynced = false
 	}
-	return isAnyOf(err, kerr.UnknownMemberID, kerr.FencedMemberEpoch, kerr.FencedInstanceID)
+	return err
 }
 
 // awaitPartitions keeps the member in the group until it owns at least so many partitions.

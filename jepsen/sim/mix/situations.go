@@ -67,6 +67,7 @@ var (
 	wokenFetch            = situation("a single record wakes a waiting fetch")
 	cleanShutdown         = situation("a broker shuts down under producers with acks=0")
 	groupHandedOver       = situation("a group is available right after its coordinator has shut down")
+	contestedPartition    = situation("a member gets a partition from a group's new coordinator")
 )
 
 // The situations of stale transactional producers.

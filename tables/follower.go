@@ -51,6 +51,8 @@ type follower struct {
 	state       state
 	table       *iceberg.Table // set while the state is loaded
 	loadFailure error          // set while the state is unreadable
+	// otherVersion is the metadata file that the previous step saw, if that was not the loaded file.
+	otherVersion string
 
 	turn     turn
 	schedule schedule
@@ -182,7 +184,23 @@ func (f *follower) look(ctx context.Context, rank int) (*view, time.Duration) {
 		f.setState(unloaded)
 	}
 	f.noticeDamage(t)
+	f.noticeOtherVersion(t)
 	return v, 0
+}
+
+// noticeOtherVersion unloads a table to which another broker has committed, for example while this broker was briefly fenced. An idle
+// table would otherwise keep the outdated version, and no audit would become due. A stale read can also lag behind this broker's own
+// commit, so two consecutive steps must see the other version.
+func (f *follower) noticeOtherVersion(t *ops.DescribeTableResponse) {
+	isOther := f.state == loaded && f.table.Path != t.Metadata
+	switch {
+	case !isOther:
+		f.otherVersion = ""
+	case f.otherVersion != "" && f.otherVersion == t.Metadata:
+		f.setState(unloaded)
+	default:
+		f.otherVersion = t.Metadata
+	}
 }
 
 func isGone(t *ops.DescribeTableResponse) bool { return t.Error != ops.None || isDropped(&t.TableInfo) }

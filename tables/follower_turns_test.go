@@ -9,6 +9,7 @@ import (
 
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
+	"github.com/cpnode/cpnode/tables/internal/iceberg"
 )
 
 // watcher is a follower that looks at a table with a backlog, on a simulated clock.
@@ -84,4 +85,18 @@ func TestEachTableHasOneFirstBrokerAndTheyAreSpread(t *testing.T) {
 		total += owned
 	}
 	require.Equal(t, 99, total)
+}
+
+func TestATableIsReloadedAfterTheCommitOfAnotherBroker(t *testing.T) {
+	w := newWatcher()
+	w.setLoaded(&iceberg.Table{Path: "own"})
+	see := func(metadata string) state {
+		w.table.Metadata = metadata
+		w.noticeOtherVersion(w.view().DescribeTableResponse)
+		return w.state
+	}
+	require.Equal(t, loaded, see("earlier"), "the stale read lags behind this broker's commit")
+	require.Equal(t, loaded, see("own"))
+	require.Equal(t, loaded, see("later"))
+	require.Equal(t, unloaded, see("later"))
 }

@@ -34,6 +34,9 @@ const (
 	slowObservation = 40 * time.Second
 	// recoveryLimit ends the observation of clients that do not recover.
 	recoveryLimit = 150 * time.Second
+	// kafkaRecoveryLimit keeps the trials of Apache Kafka short, since single clients can pause there for a minute. It exceeds the
+	// median pause, and can only lower Apache Kafka's figures.
+	kafkaRecoveryLimit = 15 * time.Second
 	// stopLimit bounds the wait for clients to close, and for the end of a topic.
 	stopLimit = 20 * time.Second
 )
@@ -233,7 +236,11 @@ func (t *failoverTrial) injectFault(ctx context.Context) (results []clientResult
 	if err != nil {
 		return nil, err
 	}
-	stuck, err := t.awaitProgress(ctx, observed, faultAt+observation, recoveryLimit)
+	limit := recoveryLimit
+	if t.scenario.onKafka() {
+		limit = kafkaRecoveryLimit
+	}
+	stuck, err := t.awaitProgress(ctx, observed, faultAt+observation, limit)
 	if err == nil && t.scenario.fault == faultFreeze {
 		// A client can still be stalled later, by a request to the frozen broker that it sends after its first recovery.
 		stuck, err = t.awaitProgress(ctx, observed, now()+minObservation, max(faultAt+recoveryLimit-now(), 2*minObservation))

@@ -128,12 +128,16 @@ func (c *failoverClient) records(number int) (all []*kgo.Record) {
 
 func (c *failoverClient) produce(running context.Context, producer *kgo.Client) {
 	defer producer.Close()
+	// The first record of a topic leaves a metadata request queued for MetadataMinAge (5 s), and that request delays the next one by
+	// another 5 s. Sending the queued request early makes this new client react to a fault as a long-running client does.
+	sendQueuedRequest := sync.OnceFunc(func() { time.AfterFunc(c.interval, producer.ForceMetadataRefresh) })
 	var pending sync.WaitGroup
 	for n := 0; running.Err() == nil; n++ {
 		for _, record := range c.records(n) {
 			pending.Add(1)
 			producer.Produce(ctx, record, func(r *kgo.Record, err error) {
 				c.reportResult(r, err)
+				sendQueuedRequest()
 				pending.Done()
 			})
 		}

@@ -26,8 +26,9 @@ const (
 	// minClientAge is how long the clients run before a fault. franz-go delays a metadata request until its previous one is 5 s old,
 	// which would prolong the pause of a client that has just started.
 	minClientAge = 5500 * time.Millisecond
-	// faultJitter is the range of the random delay that follows minClientAge.
-	faultJitter = 1500 * time.Millisecond
+	// faultJitter is the range of the random delay that follows minClientAge. It spans a heartbeat interval of classic groups,
+	// because sarama's pause depends on the time until its next heartbeat.
+	faultJitter = 3 * time.Second
 	// minObservation follows a fault, and includes a heartbeat of every group, so that a rebalance is noticed.
 	minObservation = 5 * time.Second
 	// slowObservation is how long the bucket is slow.

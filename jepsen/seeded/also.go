@@ -56,5 +56,6 @@ func withoutFirstSequenceCheck(by tool) mutation.Catcher {
 
 // withoutWatchedFencing keeps a broker from seeing its own fencing in the watch, after which it would give up its groups.
 func withoutWatchedFencing(by mutation.Catcher) also {
-	return also{overlay.Change{File: "broker/internal/cluster/registry.go", Old: "\tif wasFenced {", New: "\tif wasFenced && epoch < 0 {"}, by}
+	const file = "broker/internal/cluster/registry.go"
+	return also{overlay.Change{File: file, Old: "\tif wasFenced {", New: "\tif wasFenced && epoch < 0 {"}, by}
 }

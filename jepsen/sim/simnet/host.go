@@ -111,7 +111,7 @@ var (
 	errNoResponse = errors.New("no response") // Dial tries again
 )
 
-// connect makes a connection to the listener at an address, if there is one. getsThrough is false if the first packet or its response was lost.
+// connect makes a connection to the listener at an address, if there is one. getsThrough is false if the handshake was lost.
 func (h *Host) connect(to netip.AddrPort, getsThrough bool) (net.Conn, error) {
 	nw := h.network
 	nw.mu.Lock()

@@ -123,7 +123,7 @@ func withTLS(dial dialFunc, config *tls.Config) dialFunc {
 func connect(ctx context.Context, c Config, dial dialFunc) (*Client, error) {
 	c.TLS = nil
 	w := newWatchdog(dial)
-	kafka, err := kgo.NewClient(slices.Concat(c.Options(), w.adminOptions(), []kgo.Opt{kgo.RetryTimeout(libraryRetryTime)})...)
+	kafka, err := kgo.NewClient(slices.Concat(c.Options(), w.adminOptions(), libraryRetries())...)
 	if err != nil {
 		w.stop()
 		return nil, err

@@ -19,9 +19,15 @@ const (
 	// failoverTime is longer than the session of a broker that has died, until the end of which clients are sent to it.
 	failoverTime = 20 * time.Second
 	retryPause   = 300 * time.Millisecond
-	// libraryRetryTime bounds the client library's own retries within one attempt of acrossFailover. The default is 30 s.
-	libraryRetryTime = 5 * time.Second
 )
+
+// libraryRetries configures the client library's own retries within one attempt of acrossFailover. By default they last 30 s, and their
+// pause grows to seconds, although the next attempt often just goes to another broker.
+func libraryRetries() []kgo.Opt {
+	const pause, limit = 100 * time.Millisecond, 5 * time.Second
+	backoff := func(int) time.Duration { return pause }
+	return []kgo.Opt{kgo.RetryTimeout(limit), kgo.RequestRetries(int(limit / pause)), kgo.RetryBackoffFn(backoff)}
+}
 
 // acrossFailover repeats a read while a broker that it needs is gone. The client library gives up at a failed dial.
 func acrossFailover[T any](ctx context.Context, read func() (T, error)) (T, error) {
@@ -41,12 +47,13 @@ func acrossFailover[T any](ctx context.Context, read func() (T, error)) (T, erro
 	}
 }
 
-// retry is acrossFailover for an idempotent request about groups. It gives up at an unresponsive broker, which keeps its groups until
-// its session expires.
-func (c *Client) retry(ctx context.Context, request func() error) error {
+// retry is acrossFailover for an idempotent request about groups. It gives up if an unresponsive broker coordinates one of the
+// groups, because that broker keeps them until its session expires.
+func (c *Client) retry(ctx context.Context, groups []string, request func() error) error {
 	_, err := acrossFailover(ctx, func() (struct{}, error) {
 		err := request()
-		if cause := c.watchdog.causeOf(err); cause != nil {
+		// The request also fails if the library has merely sent its FindCoordinator to the unresponsive broker.
+		if cause := c.watchdog.causeOf(err); cause != nil && len(c.coordinatedBy(ctx, cause, groups)) > 0 {
 			return struct{}{}, cause // without the *net.OpError around it, the error is not transient
 		}
 		if transient(firstCause(err)) {
@@ -56,6 +63,17 @@ func (c *Client) retry(ctx context.Context, request func() error) error {
 		return struct{}{}, err
 	})
 	return err
+}
+
+// coordinatedBy returns those of the groups that a broker coordinates.
+func (c *Client) coordinatedBy(ctx context.Context, broker *UnresponsiveBroker, groups []string) map[string]bool {
+	found := map[string]bool{}
+	for id, coordinator := range c.admin.FindGroupCoordinators(ctx, groups...) {
+		if brokerAddr(coordinator.Host, coordinator.Port) == broker.Address {
+			found[id] = true
+		}
+	}
+	return found
 }
 
 // topicAcrossFailover is topic for a caller that has no retry loop of its own.

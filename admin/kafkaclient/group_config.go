@@ -193,7 +193,7 @@ func (c *Client) alterGroupConfig(ctx context.Context, plan *GroupConfigChange, 
 	request := kmsg.NewPtrIncrementalAlterConfigsRequest()
 	request.Resources = append(request.Resources, resource)
 	request.ValidateOnly = validateOnly
-	return c.retry(ctx, func() error {
+	return c.retry(ctx, nil, func() error {
 		response, err := request.RequestWith(ctx, c.kafka)
 		if err != nil || len(response.Resources) != 1 {
 			return cmp.Or(err, errors.New("the broker's response omits the group"))

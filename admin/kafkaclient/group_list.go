@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -47,14 +48,11 @@ func (c *Client) ListGroups(ctx context.Context) (*GroupList, error) {
 		if missing == nil {
 			return list, err
 		}
-		coordinators := c.admin.FindGroupCoordinators(ctx, ids...)
-		before := len(ids)
-		ids = slices.DeleteFunc(ids, func(id string) bool {
-			return brokerAddr(coordinators[id].Host, coordinators[id].Port) == missing.Address
-		})
-		if len(ids) == before {
+		omitted := c.coordinatedBy(ctx, missing, ids)
+		if len(omitted) == 0 {
 			return nil, err
 		}
+		ids = slices.DeleteFunc(ids, func(id string) bool { return omitted[id] })
 		list.markIncomplete(missing)
 	}
 }
@@ -102,7 +100,17 @@ func (c *Client) describableGroups(ctx context.Context, all []string) (ids []str
 			r.Groups = append(r.Groups, g)
 		}
 		refused := map[string]bool{}
-		for _, shard := range c.kafka.RequestSharded(ctx, r) {
+		var shards []kgo.ResponseShard
+		_ = c.retry(ctx, some, func() error { // describing the groups reports what remains wrong
+			shards = c.kafka.RequestSharded(ctx, r)
+			for _, shard := range shards {
+				if c.watchdog.causeOf(shard.Err) != nil {
+					return shard.Err
+				}
+			}
+			return nil
+		})
+		for _, shard := range shards {
 			if asked, ok := shard.Req.(*kmsg.OffsetFetchRequest); ok && errors.Is(shard.Err, kerr.GroupAuthorizationFailed) {
 				for _, g := range asked.Groups {
 					refused[g.Group] = true

@@ -59,7 +59,7 @@ type CopyOptions struct {
 func (c *Client) warnOfTrashedOffsets(ctx context.Context, source *Group, o CopyOptions) error {
 	omitted := o.Trashed // no request reveals whether a share group has offsets in such a topic
 	if len(omitted) > 0 && source.Type != ShareType {
-		err := c.retry(ctx, func() (err error) {
+		err := c.retry(ctx, []string{source.ID}, func() (err error) {
 			omitted, err = c.withheldTopics(ctx, source.ID, o.Trashed)
 			return err
 		})
@@ -244,7 +244,7 @@ func (c *Client) ApplyOffsetDeletion(ctx context.Context, plan *OffsetDeletion) 
 	}
 	topics := slices.Sorted(maps.Keys(partitions))
 	var byTopic map[string]error
-	err := c.retry(ctx, func() (err error) {
+	err := c.retry(ctx, []string{plan.Group}, func() (err error) {
 		byTopic, err = c.deleteOffsets(ctx, plan, partitions)
 		for _, topic := range topics {
 			if err == nil && transient(byTopic[topic]) {

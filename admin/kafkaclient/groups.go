@@ -113,7 +113,7 @@ func (c *Client) groups(ctx context.Context, ids ...string) ([]*Group, error) {
 	all := []*Group{}
 	for some := range slices.Chunk(ids, groupsAtOnce) {
 		var groups []*Group
-		err := c.retry(ctx, func() (err error) {
+		err := c.retry(ctx, some, func() (err error) {
 			if groups, err = c.describe(ctx, some); err != nil {
 				return err
 			}
@@ -403,7 +403,7 @@ func (c *Client) CheckDeletable(ctx context.Context, id string) error {
 // DeleteGroup deletes a group without members, and its offsets.
 func (c *Client) DeleteGroup(ctx context.Context, id string) error {
 	attempts := 0
-	err := c.retry(ctx, func() error {
+	err := c.retry(ctx, []string{id}, func() error {
 		attempts++
 		_, err := c.admin.DeleteGroup(ctx, id)
 		return err

@@ -138,7 +138,7 @@ func (c *Client) ApplyReset(ctx context.Context, plan *Reset) error {
 		return c.resetShareGroup(ctx, plan, offsets)
 	}
 	var answers kadm.OffsetResponses
-	err := c.retry(ctx, func() (err error) {
+	err := c.retry(ctx, []string{plan.Group}, func() (err error) {
 		answers, err = c.admin.CommitOffsets(ctx, plan.Group, offsets)
 		if err == nil && transient(answers.Error()) {
 			return answers.Error()

@@ -67,7 +67,7 @@ func (c *Client) addShareOffsets(ctx context.Context, groups []*Group) error {
 
 // resetShareGroup is ApplyReset for a share group.
 func (c *Client) resetShareGroup(ctx context.Context, plan *Reset, offsets kadm.Offsets) error {
-	err := c.retry(ctx, func() error {
+	err := c.retry(ctx, []string{plan.Group}, func() error {
 		answers, err := c.admin.AlterShareGroupOffsets(ctx, plan.Group, offsets)
 		return cmp.Or(err, answers.Error())
 	})

@@ -47,7 +47,7 @@ type dialFunc = func(ctx context.Context, addr string) (net.Conn, error)
 //
 // A timeout cannot tell a frozen broker from a slow request, such as a large listing or a lookup in a slow object store. So when a
 // response is late, the watchdog probes the broker with ApiVersions on a new connection, which a live broker serves from memory. If the
-// probe times out too, the request fails with an UnresponsiveBroker. So does each later dial, immediately, until a probe succeeds.
+// probe times out too, the request fails with an UnresponsiveBroker. So does each later request, immediately, until a probe succeeds.
 type watchdog struct {
 	dial   dialFunc
 	ctx    context.Context // ends the probes
@@ -126,7 +126,8 @@ func (w *watchdog) watch(addr string, abort func()) (done func()) {
 	ctx, cancel := context.WithCancel(w.ctx)
 	timer := time.AfterFunc(suspectAfter, func() {
 		for ; ctx.Err() == nil; sleep.For(ctx, suspectAfter) {
-			if !w.probe(addr) && ctx.Err() == nil {
+			isSilent := w.isUnresponsive(addr) || !w.probe(addr)
+			if isSilent && ctx.Err() == nil {
 				abort()
 				return
 			}
@@ -219,10 +220,14 @@ func (c *watchedConn) Read(p []byte) (int, error) {
 	if c.isStream && c.hasResponded.Load() {
 		return c.Conn.Read(p)
 	}
-	defer c.watchdog.watch(c.addr, func() {
+	abort := func() {
 		c.isAborted.Store(true)
 		_ = c.Close()
-	})()
+	}
+	if c.watchdog.isUnresponsive(c.addr) { // another connection has waited for this broker already
+		abort()
+	}
+	defer c.watchdog.watch(c.addr, abort)()
 	n, err := c.Conn.Read(p)
 	if err != nil && c.isAborted.Load() {
 		return n, c.failure()

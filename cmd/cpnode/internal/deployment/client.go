@@ -104,15 +104,16 @@ sasl.password=%s
 // A request timeout must exceed the time of a slow upload, and must come with idempotence, because the retry of a request that has
 // timed out can duplicate or reorder records. Java's producer is idempotent by default. Setting that explicitly would only make
 // Java reject acks=1. librdkafka gets no socket.connection.setup.timeout.ms, because versions before 1.9 reject the key.
+// Its settings are comments, because its idempotent producer can multiply the bill.
 const (
 	javaTimeouts = `# Leave a broker sooner if its machine vanishes. Remove request.timeout.ms for a producer without idempotence or acks=all.
 request.timeout.ms=10000
 socket.connection.setup.timeout.ms=3000
 `
-	librdkafkaTimeouts = `# Leave a broker sooner if its machine vanishes. A producer needs both settings or neither: without idempotence, a timeout
-# can duplicate records. A consumer logs that it ignores enable.idempotence.
-socket.timeout.ms=10000
-enable.idempotence=true
+	librdkafkaTimeouts = `# To leave a broker sooner if its machine vanishes, enable the first setting for a consumer, and both for a producer.
+# Without idempotence, a timeout can duplicate records. With idempotence, a producer with many partitions costs more.
+#socket.timeout.ms=10000
+#enable.idempotence=true
 `
 )
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"iter"
+	"net"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/test/framework/simtime"
@@ -32,11 +34,32 @@ func (p *blindPlane) Watch(ctx context.Context, from uint64) iter.Seq2[ops.Watch
 	}
 }
 
-// startNodeBrokers starts two brokers that are registered as the brokers of nodes. The first broker has the returned control plane.
-func startNodeBrokers(t *testing.T) (*pool, *blindPlane) {
+// crashingListener closes its port and all its connections when ctx ends, as the kernel does for a process.
+type crashingListener struct {
+	net.Listener
+	ctx context.Context
+}
+
+func (l crashingListener) Accept() (net.Conn, error) {
+	conn, err := l.Listener.Accept()
+	if err == nil {
+		context.AfterFunc(l.ctx, func() {
+			l.Close()
+			conn.Close()
+		})
+	}
+	return conn, err
+}
+
+// startNodeBrokers starts two brokers that are registered as the brokers of nodes. The first broker has the returned control plane, and
+// crash makes it look crashed.
+func startNodeBrokers(t *testing.T) (p *pool, first *blindPlane, crash func()) {
 	node := startCounted(t)
+	node.addTopics(t, 1, 2)
 	require.NoError(t, node.Close())
-	p := &pool{plane: node.embedded}
+	p = &pool{plane: node.embedded}
+	alive, closePort := context.WithCancel(t.Context())
+	lifetimes := []context.Context{alive, t.Context()}
 	planes := []*blindPlane{{ControlPlane: node.embedded}, {ControlPlane: node.embedded}}
 	for i, plane := range planes {
 		l, config := simtime.Listen(t), brokerConfig(t)
@@ -44,18 +67,21 @@ func startNodeBrokers(t *testing.T) (*pool, *blindPlane) {
 		b, err := New(plane, node.bucket, config)
 		require.NoError(t, err)
 		t.Cleanup(func() { b.Close() })
-		go b.Serve(l)
+		go b.Serve(crashingListener{l, lifetimes[i]})
 		p.brokers, p.direct = append(p.brokers, b), append(p.direct, l.Addr().String())
 	}
 	for _, b := range p.brokers {
 		until(t, "both brokers are known", func() bool { return len(b.brokers.List(t.Context())) == 2 })
 	}
-	return p, planes[0]
+	return p, planes[0], func() {
+		planes[0].isBlind.Store(true)
+		closePort()
+	}
 }
 
 func TestFencedBrokerStopsCoordinatingWithoutSeeingItsFencing(t *testing.T) {
 	simtime.Run(t, func(t *testing.T) {
-		p, plane := startNodeBrokers(t)
+		p, plane, _ := startNodeBrokers(t)
 		group := p.groupAt(t, 0)
 		heartbeat := dialLine(t, p.direct[0]).joinAlone(group)
 
@@ -76,7 +102,7 @@ func TestFencedBrokerStopsCoordinatingWithoutSeeingItsFencing(t *testing.T) {
 
 func TestRunningBrokerThatIsFencedKeepsAcceptingRecords(t *testing.T) {
 	simtime.Run(t, func(t *testing.T) {
-		p, _ := startNodeBrokers(t)
+		p, _, _ := startNodeBrokers(t)
 		fenced := p.brokers[0]
 		time.Sleep(5 * time.Second)
 		epoch := fenced.brokers.Own()[0].Epoch
@@ -87,5 +113,21 @@ func TestRunningBrokerThatIsFencedKeepsAcceptingRecords(t *testing.T) {
 			time.Sleep(time.Millisecond)
 		}
 		require.Greater(t, fenced.brokers.Own()[0].Epoch, epoch, "the broker does not wait for its next heartbeat")
+	})
+}
+
+func TestLibrdkafkaGetsNewLeadersBeforeItLosesACrashedBroker(t *testing.T) {
+	simtime.Run(t, func(t *testing.T) {
+		p, _, crash := startNodeBrokers(t)
+		time.Sleep(time.Second)
+		crash()
+		request := &kmsg.MetadataRequest{Version: 12, Topics: []kmsg.MetadataRequestTopic{{Topic: new("t0")}}}
+		response := dialWith(t, p.direct[1], "librdkafka").ask(request).(*kmsg.MetadataResponse)
+		require.Len(t, response.Brokers, 2)
+		require.Len(t, response.Topics[0].Partitions, 2)
+		for _, partition := range response.Topics[0].Partitions {
+			require.Equal(t, p.brokers[1].ID(), partition.Leader)
+		}
+		require.Len(t, dialWith(t, p.direct[1], "kgo").ask(request).(*kmsg.MetadataResponse).Brokers, 1)
 	})
 }

@@ -26,8 +26,7 @@ func (b *Broker) metadata(ctx context.Context, c *call, r *kmsg.MetadataRequest)
 		brokers = cluster.NewView(b.brokers.Own(), c.conn.listener, c.clientID, c.conn.zone).Listed
 	}
 	for i := range brokers {
-		m := kmsg.MetadataResponseBroker{NodeID: brokers[i].ID, Host: brokers[i].Host, Port: brokers[i].Port, Rack: brokers[i].Zone()}
-		response.Brokers = append(response.Brokers, m)
+		response.Brokers = append(response.Brokers, brokerMetadata(&brokers[i]))
 	}
 	var topics []*ops.TopicInfo // those of the response; nil for an error
 	if r.Topics == nil || (r.Version == 0 && len(r.Topics) == 0) {
@@ -56,6 +55,10 @@ func (b *Broker) metadata(ctx context.Context, c *call, r *kmsg.MetadataRequest)
 		b.listenerUse.RecordReferrals(c.conn.listener, response)
 	}
 	return response
+}
+
+func brokerMetadata(b *cluster.Broker) kmsg.MetadataResponseBroker {
+	return kmsg.MetadataResponseBroker{NodeID: b.ID, Host: b.Host, Port: b.Port, Rack: b.Zone()}
 }
 
 // topicNamed is the name or else the id.

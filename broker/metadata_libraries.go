@@ -22,6 +22,21 @@ func (b *Broker) adaptMetadata(c *call, view *cluster.View, topics []*ops.TopicI
 		omitSharedRacks(response)
 	case c.needs(clientlib.RenewSharedAddress):
 		b.renewSharedAddresses(response)
+	case c.needs(clientlib.ListCrashedBroker):
+		b.listCrashedBrokers(c, response)
+	}
+}
+
+// listCrashedBrokers adds the brokers that have just crashed to the broker list, unless another entry has their ID or address.
+func (b *Broker) listCrashedBrokers(c *call, response *kmsg.MetadataResponse) {
+	for _, crashed := range b.lifelines.RecentlyCrashed() {
+		crashed.Endpoint = crashed.Listeners[c.conn.listener]
+		isListed := slices.ContainsFunc(response.Brokers, func(listed kmsg.MetadataResponseBroker) bool {
+			return listed.NodeID == crashed.ID || (listed.Host == crashed.Host && listed.Port == crashed.Port)
+		})
+		if !isListed && crashed.Endpoint != (cluster.Endpoint{}) {
+			response.Brokers = append(response.Brokers, brokerMetadata(&crashed))
+		}
 	}
 }
 

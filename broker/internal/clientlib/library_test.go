@@ -40,6 +40,7 @@ func TestEachLibraryNeedsExactlyItsRules(t *testing.T) {
 	kafkaGo := nameless
 	require.True(t, kafkaGo.Refine(&kmsg.FetchRequest{Version: 10}))
 	transactional := &kmsg.ProduceRequest{Version: 7, TransactionID: new("tx")}
+	oneTopic := &kmsg.MetadataRequest{Topics: make([]kmsg.MetadataRequestTopic, 1)}
 	oldestFind := &kmsg.FindCoordinatorRequest{}
 
 	redirected := []Rule{Redirect, RedirectInDrain}
@@ -64,6 +65,8 @@ func TestEachLibraryNeedsExactlyItsRules(t *testing.T) {
 		"librdkafka":                {named("librdkafka", "1"), &kmsg.ProduceRequest{}, and(librdkafka, redirected...)},
 		"a binding of Confluent":    {named("confluent-kafka-go", "1"), nil, and(librdkafka, redirected...)},
 		"another binding":           {named("binding", "1-rdkafka-2"), transactional, and(librdkafka, GuardPurges)},
+		"librdkafka, all topics":    {named("librdkafka", "1"), &kmsg.MetadataRequest{}, and(librdkafka, redirected...)},
+		"librdkafka, one topic":     {named("rdkafka", "1"), oneTopic, and(librdkafka, ListCrashedBroker)},
 		"sarama before 1.50":        {named("sarama", "1"), &kmsg.ProduceRequest{Version: 7}, sarama},
 		"sarama from 1.50":          {named("sarama", "1"), &kmsg.ProduceRequest{Version: 8}, and(sarama, Redirect)},
 		"sarama, a consumer":        {named("sarama", "1"), &kmsg.FetchRequest{Version: 11}, sarama},

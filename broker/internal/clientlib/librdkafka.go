@@ -38,6 +38,11 @@ func (l Library) librdkafkaNeeds(rule Rule, request kmsg.Request) bool {
 		// The library itself and Confluent's bindings go to another broker without an error in the application. Other bindings are not
 		// known to.
 		return strings.HasPrefix(l.name, "librdkafka") || strings.HasPrefix(l.name, "confluent-kafka-")
+	case ListCrashedBroker:
+		// If one response both omits a broker and moves that broker's partitions, the broker's thread races with the move, and resets the
+		// new leaders (seen with 2.17). Only the next scan of the topics, up to a second later, finds the leaders again.
+		metadata, isMetadata := request.(*kmsg.MetadataRequest)
+		return isMetadata && len(metadata.Topics) > 0
 	case GuardPurges:
 		// It purges its queues when a transaction is aborted or fails, and the purged records leave gaps in its sequences. A batch that
 		// gets a retriable error after the purge is queued again but never sent, so the application hangs until the batch times out.

@@ -20,6 +20,8 @@ const (
 	NameOneLeader
 	// RenewSharedAddress has each Metadata response give a shared address another rack, while a broker behind it may be draining.
 	RenewSharedAddress
+	// ListCrashedBroker keeps a crashed broker in the broker list for a moment, in responses about named topics. It leads no partition.
+	ListCrashedBroker
 
 	// These rules move the members of groups to other coordinators.
 

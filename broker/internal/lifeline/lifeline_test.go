@@ -203,6 +203,22 @@ func TestCrashedBrokerIsFencedBeforeMetadataResponds(t *testing.T) {
 	})
 }
 
+func TestOnlyACrashedBrokerIsRememberedAndOnlyBriefly(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w, brokers := startWorld(t, 4)
+		require.NoError(t, brokers[0].FenceCrashed(t.Context(), &brokers[3].self))
+		synctest.Wait()
+		require.False(t, w.isRegistered(brokers[3]))
+		require.Empty(t, brokers[0].RecentlyCrashed(), "that broker is still running")
+
+		brokers[2].kill()
+		brokers[0].confirm()
+		require.Equal(t, []cluster.Broker{brokers[2].self}, brokers[0].RecentlyCrashed())
+		time.Sleep(crashKeptFor + time.Millisecond)
+		require.Empty(t, brokers[0].RecentlyCrashed())
+	})
+}
+
 func TestMetadataWaitsForEvidenceThatIsSlowerThanTheClient(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w, brokers := startWorld(t, 3)

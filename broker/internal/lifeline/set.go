@@ -47,6 +47,7 @@ type Set struct {
 	mu        sync.Mutex
 	lines     map[int64]*line // by the epoch of the other broker
 	watchers  map[*watcher]struct{}
+	crashes   []crash
 	mayFence  bool
 	isMonitor bool
 	isClosed  bool
@@ -105,6 +106,9 @@ func (s *Set) review(all []cluster.Broker, mayFence bool) {
 		}
 		for epoch, l := range s.lines {
 			isWatched, isInService := needed[l]
+			if !isInService {
+				s.recordDepartureLocked(l)
+			}
 			if !isWatched && (!isInService || time.Now().After(l.keptUntil)) {
 				l.stop()
 				delete(s.lines, epoch)

@@ -11,7 +11,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/cpnode/cpnode/internal/base/sleep"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/server/localcluster"
 )
@@ -89,9 +88,7 @@ type crowd struct {
 
 // deliveries are those of one partition.
 type deliveries struct {
-	seen  []bool        // by offset
-	last  time.Duration // since epoch; 0 before the first
-	pause time.Duration // the longest between two
+	seen []bool // by offset
 }
 
 // process is what a member does with the records of one poll, before they count.
@@ -131,7 +128,6 @@ func (c *crowd) start(ctx context.Context, do process) {
 func (c *crowd) count(fetches kgo.Fetches, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	at := now()
 	fetches.EachRecord(func(r *kgo.Record) {
 		d := &c.partitions[r.Partition]
 		if len(r.Value) != recordBytes || decodeStamp(r.Value).partition != r.Partition || r.Offset >= int64(len(d.seen)) {
@@ -141,10 +137,7 @@ func (c *crowd) count(fetches kgo.Fetches, err error) {
 		if !d.seen[r.Offset] {
 			c.received++
 		}
-		if d.last > 0 {
-			d.pause = max(d.pause, at-d.last)
-		}
-		d.seen[r.Offset], d.last = true, at
+		d.seen[r.Offset] = true
 	})
 	if c.err == nil {
 		c.err = err
@@ -172,16 +165,6 @@ func (c *crowd) progress(ctx context.Context, total int64, length time.Duration)
 	return arrived, err
 }
 
-// takePause returns the longest pause of any partition since the last call.
-func (c *crowd) takePause() (longest time.Duration) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	for i := range c.partitions {
-		longest, c.partitions[i].pause = max(longest, c.partitions[i].pause), 0
-	}
-	return longest
-}
-
 // close is idempotent. The members leave side by side, since each waits for its brokers.
 func (c *crowd) close() {
 	c.stop()
@@ -199,9 +182,4 @@ func acceptLater(context.Context, *kgo.Client) error { return nil }
 func acceptNow(ctx context.Context, c *kgo.Client) error {
 	c.MarkAcks(kgo.AckAccept)
 	return c.FlushAcks(ctx)
-}
-
-// acceptSlowly makes a small backlog last.
-func acceptSlowly(ctx context.Context, _ *kgo.Client) error {
-	return sleep.For(ctx, 20*time.Millisecond)
 }

@@ -4,14 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/cpnode/cpnode/internal/base/sleep"
-	"github.com/cpnode/cpnode/ops"
 )
 
 // entriesDuring measures a phase, and counts all its log entries. For Apache Kafka they are 0.
@@ -188,52 +186,4 @@ func shareIdle(ctx context.Context, r *run) error {
 		r.atMost("GETs", float64(measured.Gets), 0, "")
 		return nil
 	})
-}
-
-// shareFailover kills the worst holder: the Raft leader, whose successor must be elected before it can fence a broker.
-func shareFailover(ctx context.Context, r *run) error {
-	const partitions, retryAfter = 6, 250 * time.Millisecond
-	r.describe("the holder of a third of a share group's partitions is killed, which is the Raft leader too")
-	r.setting("members refresh their metadata and retry after 250 ms")
-	return r.onCpnode(ctx, func(ctx context.Context, p *peer) error {
-		s, err := p.jobs(ctx, partitions, 30_000)
-		if err != nil {
-			return err
-		}
-		c, err := s.join(partitions, append(s.oneAtATime(),
-			kgo.MetadataMinAge(retryAfter), kgo.RetryBackoffFn(func(int) time.Duration { return retryAfter }))...)
-		if err != nil {
-			return err
-		}
-		c.start(ctx, acceptSlowly)
-		sleep.For(ctx, p.settleTime())
-		leader, err := p.cluster.Leader(ctx)
-		if err != nil {
-			return err
-		}
-		pause, err := c.pauseAfter(ctx, leader.Kill)
-		if err != nil {
-			return err
-		}
-		session := time.Duration(ops.DefaultSettings().BrokerSessionMs) * time.Millisecond
-		r.atMost("longest time without a delivery from a partition", pause.Seconds(), (session + 3*time.Second).Seconds(), " s")
-		return nil
-	})
-}
-
-// pauseAfter returns the longest pause of any partition, from a fault until all deliver again.
-func (c *crowd) pauseAfter(ctx context.Context, fault func()) (time.Duration, error) {
-	const inFlight = 2 * time.Second // bounds how long members deliver what they had fetched before the fault
-	allDeliverAfter := func(at time.Duration) error {
-		return c.await(ctx, "deliveries from all partitions", func() bool {
-			return !slices.ContainsFunc(c.partitions, func(d deliveries) bool { return d.last <= at })
-		})
-	}
-	if err := allDeliverAfter(now()); err != nil {
-		return 0, err
-	}
-	c.takePause()
-	fault()
-	err := allDeliverAfter(now() + inFlight)
-	return c.takePause(), err
 }

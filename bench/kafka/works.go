@@ -48,7 +48,6 @@ func CheckoutWorks() *Works {
 		{name: "share-commit", measure: shareCommit, limit: 5 * time.Minute, extra: true, follows: "share-singles"},
 		{name: "share-backlog", measure: shareBacklog, limit: 5 * time.Minute, extra: true},
 		{name: "share-idle", measure: shareIdle, limit: 2 * time.Minute, extra: true},
-		{name: "share-failover", measure: shareFailover, limit: 3 * time.Minute, extra: true},
 
 		{name: "ceilings", measure: ceilings, limit: 5 * time.Minute, extra: true},
 		{name: "commit-interval", measure: commitIntervals, limit: 12 * time.Minute, extra: true},

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"golang.org/x/sync/errgroup"
 
@@ -296,8 +297,16 @@ func (t *failoverTrial) readTopic(ctx context.Context, topic string) (stored []n
 		return nil, err
 	}
 	defer reader.Close()
-	ends, err := kadm.NewClient(reader).ListEndOffsets(ctx, topic)
-	if err := errors.Join(err, ends.Error()); err != nil {
+	var ends kadm.ListedOffsets
+	err = localcluster.Within(ctx, stopLimit, "the end offsets", func() (_ bool, err error) {
+		ends, err = kadm.NewClient(reader).ListEndOffsets(ctx, topic)
+		err = errors.Join(err, ends.Error())
+		if kerr.IsRetriable(err) { // Apache Kafka's leaders move back to the restarted broker
+			return false, nil
+		}
+		return true, err
+	})
+	if err != nil {
 		return nil, err
 	}
 	reading, cancel := context.WithTimeout(ctx, stopLimit)

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/testutil"
@@ -149,6 +150,7 @@ func TestCallsFollowTheLeader(t *testing.T) {
 				n := &movingNode{Node: s.node}
 				s.registry = prometheus.NewRegistry()
 				s.listen(t, n)
+				synctest.Wait() // the sessions begin with a linearizable read of their own
 				body, err := wire.Append(wire.JSON, nil, newTopic(1))
 				require.NoError(t, err)
 				c.moves(n)

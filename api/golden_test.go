@@ -51,6 +51,19 @@ func (line *traceLine) matches(t *testing.T, i int, r reply) {
 // goldenOfRelease is the traces whose answers are those of a new cluster.
 var goldenOfRelease = []string{"level-3/*", "level-7/groups-*", "level-7/merge-*", "datapath-*"}
 
+// untilEpochIsRetired ends a trace of node brokers at its first fencing, which gives a broker another epoch from ops.FastFencingLevel on.
+// Package ops replays the whole trace at its own level.
+func untilEpochIsRetired(lines []traceLine) []traceLine {
+	hasNodeBrokers := false
+	for i, line := range lines {
+		hasNodeBrokers = hasNodeBrokers || line.Op == "register-node-broker"
+		if hasNodeBrokers && line.Op == "fence-broker" {
+			return lines[:i]
+		}
+	}
+	return lines
+}
+
 func TestGoldenTracesOverHTTP(t *testing.T) {
 	if testing.Short() {
 		t.Skip("-short: sends each recorded operation over HTTP")
@@ -66,7 +79,7 @@ func TestGoldenTracesOverHTTP(t *testing.T) {
 		t.Run(filepath.Base(file), func(t *testing.T) {
 			simtime.Run(t, func(t *testing.T) {
 				validate := answerValidator(t)
-				replay(t, readTrace(t, file), func(i int, line *traceLine, r reply) {
+				replay(t, untilEpochIsRetired(readTrace(t, file)), func(i int, line *traceLine, r reply) {
 					line.matches(t, i, r)
 					validate(line.Op, r)
 				})

@@ -2,7 +2,6 @@ package api
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -56,11 +55,7 @@ func (s *Server) logLevel(w http.ResponseWriter, r *http.Request) {
 	if identity == nil {
 		return
 	}
-	err := s.hosts.checkChange(r, identity)
-	if err == nil {
-		err = serveLogLevel(w, r, s.embedded.logger, s.embedded.guard, identity)
-	}
-	if err != nil {
+	if err := serveLogLevel(w, r, s.embedded.logger, s.embedded.guard, identity); err != nil {
 		s.reject(w, r, err)
 	}
 }
@@ -77,11 +72,11 @@ func (s *BrokerServer) logLevel(w http.ResponseWriter, r *http.Request) error {
 	case !guard.Current():
 		return errNoRules
 	}
-	identity, err := authenticate(guard, s.config.peerOf(r), r)
+	identity, err := s.hosts.logIn(guard, s.config.peerOf(r), r)
 	if err != nil {
 		return err
 	}
-	if err := cmp.Or(s.authorize(identity, logLevelNeed(r)), s.hosts.checkChange(r, identity)); err != nil {
+	if err := s.authorize(identity, logLevelNeed(r)); err != nil {
 		return err
 	}
 	return serveLogLevel(w, r, s.remote.config.Logger, guard, identity)

@@ -30,7 +30,7 @@ type ServerConfig struct {
 	Gatherer prometheus.Gatherer
 	// Access says which listeners require a login, and on which passwords are accepted.
 	Access access.Policy
-	// AllowedHosts are the names by which a listener on loopback may be called, besides addresses, localhost and
+	// AllowedHosts are the names by which a listener without TLS may be called, besides addresses, localhost and
 	// this machine's name, with commas between them; * is any.
 	AllowedHosts string
 	// Console gives the web UI records and the members of groups; nil shows neither.

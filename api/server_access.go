@@ -55,7 +55,7 @@ func (s *Server) logIn(r *http.Request) (*access.Identity, error) {
 	if token := bearerToken(r); token != "" && s.isForCatalog(r) && !ignoresCredentials(guard, s.peerOf(r)) {
 		return guard.CatalogToken(r.Context(), s.peerOf(r), token)
 	}
-	return authenticate(guard, s.peerOf(r), r)
+	return s.hosts.logIn(guard, s.peerOf(r), r)
 }
 
 // authenticate identifies the caller by a password, a token or a client certificate, or as anonymous.

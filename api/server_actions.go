@@ -36,9 +36,6 @@ func (s *Server) serveAction(w http.ResponseWriter, r *http.Request) {
 
 // runAction reads the body of an action, and runs it with the user's permissions.
 func (s *Server) runAction(w http.ResponseWriter, r *http.Request, identity *access.Identity) (any, error) {
-	if err := s.hosts.checkChange(r, identity); err != nil {
-		return nil, err
-	}
 	b := bufferPool.Get().(*buffers)
 	b.memory = s.embedded.memory.Part()
 	defer b.release()

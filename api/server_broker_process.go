@@ -105,7 +105,7 @@ func (s *BrokerServer) admitObserver(r *http.Request) error {
 	if !guard.Current() {
 		return errNoRules
 	}
-	identity, err := authenticate(guard, peer, r)
+	identity, err := s.hosts.logIn(guard, peer, r)
 	if err != nil {
 		return err
 	}

@@ -116,9 +116,6 @@ func (s *Server) parse(w http.ResponseWriter, r *http.Request, c *wireCall, b *b
 	if c.identity, err = s.identify(r); err == nil {
 		c.read, err = protocol.ParseQuery(r.URL.RawQuery, c.op.write)
 	}
-	if err == nil && (c.op.write || c.op.audited) {
-		err = s.hosts.checkChange(r, c.identity)
-	}
 	if err != nil {
 		rejection, _ = protocol.ErrorFor(err)
 		return rejection

@@ -68,9 +68,5 @@ func (s *GuardedServer) admit(r *http.Request) (*access.Identity, error) {
 	case !s.guard.Current():
 		return nil, errNoRules
 	}
-	identity, err := authenticate(s.guard, s.config.peerOf(r), r)
-	if err != nil {
-		return nil, err
-	}
-	return identity, s.hosts.checkChange(r, identity)
+	return s.hosts.logIn(s.guard, s.config.peerOf(r), r)
 }

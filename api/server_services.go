@@ -29,9 +29,6 @@ func (s *Server) serviceRoute(r *http.Request, path string, service GuardedServi
 		// A schema is a client's text, and this origin holds the web UI's session.
 		w.Header().Set("X-Content-Type-Options", "nosniff")
 		identity, err := s.identify(r)
-		if err == nil {
-			err = s.hosts.checkChange(r, identity)
-		}
 		if err != nil {
 			addChallenge(w, r, protocol.CodeOf(err))
 			service.WriteError(w, err)

@@ -366,13 +366,47 @@ func TestOtherSitesChangeNothing(t *testing.T) {
 	}
 }
 
+func TestOtherSitesReadNothing(t *testing.T) {
+	testbed.Run(t, func(t *testbed.Bed) {
+		c := actionsConfig(t)
+		c.HTTPAddr, c.SchemaRegistry.Addr, c.HTTPInsecure, c.AllowedHosts = "0.0.0.0:0", "0.0.0.0:0", true, "proxy.test"
+		c.HTTPAdvertise = "127.0.0.1:7480"
+		s := t.StartReadyNode(c)
+		node, registry := onLoopback(s.Addresses().HTTP), onLoopback(s.SchemaRegistryAddresses().HTTP)
+		get := func(url, host string, isBrowser bool) int {
+			headers := map[string]string{"Host": host}
+			if isBrowser {
+				headers["Accept-Language"] = "en"
+			}
+			status, _ := t.Request(http.MethodGet, url, "", headers)
+			return status
+		}
+		for _, url := range []string{node + "/v1/backup", node + "/session", node + "/iceberg/v1/config", registry + "/subjects"} {
+			for _, host := range []string{"other.test", "cpnode.svc.other.test"} {
+				require.GreaterOrEqual(t, get(url, host, false), http.StatusBadRequest, "%s at %s", url, host)
+			}
+			for _, host := range []string{"proxy.test", "10.0.0.1:7480", "cpnode:7480", "cpnode.kafka.svc.cluster.local"} {
+				require.Equal(t, http.StatusOK, get(url, host, true), "%s at %s", url, host)
+			}
+		}
+		require.Equal(t, http.StatusOK, get(node+"/readyz", "other.test", false))
+		require.Equal(t, http.StatusOK, get(node+"/metrics", "other.test", false))
+		require.Equal(t, http.StatusBadRequest, get(node+"/metrics", "other.test", true))
+
+		page := map[string]string{"Host": "other.test", "Origin": "http://other.test", "Content-Type": "application/json"}
+		_, body := t.Request(http.MethodPost, node+"/v1/list-topics", "{}", page)
+		require.Contains(t, body, "http.allowed.hosts")
+	})
+}
+
+func onLoopback(a server.Address) string {
+	_, port, _ := net.SplitHostPort(a.Listen)
+	return "http://127.0.0.1:" + port
+}
+
 func testOtherSites(t *testbed.Bed, s *server.Server, loopback bool) {
 	type headers = map[string]string
-	at := func(a server.Address) string {
-		_, port, _ := net.SplitHostPort(a.Listen)
-		return "http://127.0.0.1:" + port
-	}
-	node, registry, sent := at(s.Addresses().HTTP), at(s.SchemaRegistryAddresses().HTTP), 0
+	node, registry, sent := onLoopback(s.Addresses().HTTP), onLoopback(s.SchemaRegistryAddresses().HTTP), 0
 	const create = "/ui/api/actions/create-topic"
 	changes := map[string]string{
 		node + create:                                          `{"input": {"name": "t#", "partitions": 1}}`,

@@ -26,9 +26,8 @@ var accessKeys = []Key{
 	{"audit.log.file", false, func(c *Config) value { return path(&c.AuditLogFile) },
 		"File to which the audit log is written as JSON lines, or stdout. Setting this key enables the audit log."},
 	{"http.allowed.hosts", false, func(c *Config) value { return bind(&c.AllowedHosts, "list", "name,...", asWritten, unchecked) },
-		"Host names accepted by a loopback http.addr, for example behind a proxy; * allows any. IP addresses, localhost and this " +
-			"machine's name are always allowed. On other addresses the check applies to changes that a browser makes without " +
-			"authentication or TLS."},
+		"Host names accepted without TLS, for example behind a proxy; * allows any. IP addresses, localhost and this " +
+			"machine's name are always allowed. On a non-loopback address, the check applies only to anonymous requests."},
 }
 
 // principals are written as in Kafka, with semicolons between them: the subjects of certificates have commas.

@@ -28,16 +28,6 @@ func (r *rules) inSuperGroup(id *Identity) bool {
 	return false
 }
 
-// deniesOneOf reports whether an ACL denies something to one of the groups.
-func (r *rules) deniesOneOf(groups Groups) bool {
-	for name := range groups.All() {
-		if r.deniedGroups[name] {
-			return true
-		}
-	}
-	return false
-}
-
 // EffectiveGroups returns those of an identity's groups that ACLs or super.users name. Until Version changes, they give the
 // same decisions as all of them, and take less room where they are stored.
 func (g *Guard) EffectiveGroups(id *Identity) Groups {
@@ -63,7 +53,7 @@ func (g *Guard) warnOfUnknownGroups(id *Identity) {
 	g.notices.Say("groups"+id.Name, func() {
 		g.logger.Warn("the groups of an OAuth token are unknown, so the deny ACLs of all groups apply to the token, and no group's "+
 			"permissions apply: sasl.oauthbearer.groups.claim.name is not set or is misspelled, the claim is not a list of names, or "+
-			"the provider omitted the claim because of its size",
+			"the provider omitted the claim",
 			"name", cut(id.Name, 64), "address", id.address())
 	})
 }
@@ -71,11 +61,10 @@ func (g *Guard) warnOfUnknownGroups(id *Identity) {
 // warnOfMissingGroupsClaim points to a misspelt name of the claim, with which no group's ACLs would apply. Providers also omit the
 // claim for a user without groups, so the warnings end with the first token that has it. otherLists is as in oauth.Grant.
 func (g *Guard) warnOfMissingGroupsClaim(id *Identity, otherLists string) {
-	if !id.Groups.Known() || g.sawGroupsClaim.Load() {
-		return
-	}
-	if otherLists == "" {
+	if id.Groups.Known() {
 		g.sawGroupsClaim.Store(true)
+	}
+	if otherLists == "" || g.sawGroupsClaim.Load() {
 		return
 	}
 	if r := g.rules(); len(r.namedGroups)+len(r.superGroups) == 0 {
@@ -85,19 +74,5 @@ func (g *Guard) warnOfMissingGroupsClaim(id *Identity, otherLists string) {
 		g.logger.Warn("ACLs or super.users name groups, but no OAuth token has contained the claim named by "+
 			"sasl.oauthbearer.groups.claim.name, so no group's permissions apply: check that key, unless this user is in no group",
 			"name", cut(id.Name, 64), "claims_with_lists", cut(otherLists, 512))
-	})
-}
-
-// GroupsClaimIsOptional reports whether a token can escape the denials of its groups by lacking the claim that lists them.
-func (g *Guard) GroupsClaimIsOptional() bool { return g.oauth != nil && g.oauth.AdmitsWithoutGroups() }
-
-// warnOfEscapedDenials is for a token that lacks the groups claim. otherLists is as in oauth.Grant.
-func (g *Guard) warnOfEscapedDenials(id *Identity, otherLists string) {
-	if otherLists == "" || !id.Groups.Known() || len(g.rules().deniedGroups) == 0 {
-		return
-	}
-	g.notices.Say("escaped denials", func() {
-		g.logger.Warn("an OAuth token has no groups claim, so ACLs that deny access to a group do not apply to the token: set "+
-			"sasl.oauthbearer.groups.claim.required to reject such tokens", "name", cut(id.Name, 64))
 	})
 }

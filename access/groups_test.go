@@ -30,19 +30,19 @@ func TestACLsOfGroups(t *testing.T) {
 		orders, own bool
 	}{
 		{"ada", in("x", "/team/a"), true, true},
-		{"ada", nil, false, true},
+		{"ada", nil, false, false},
 		{"ada", in("/team/a", "interns"), false, false},
 		{"ada", in("operators", "interns"), true, true},
 		{"ada", overage, false, false},
 		{"ada", oidc.Claims{"realm_access": oidc.Claims{"roles": []string{"interns"}}}, false, false},
-		{"ada", oidc.Claims{"teams": []string{"/team/a"}}, false, true},
+		{"ada", oidc.Claims{"teams": []string{"/team/a"}}, false, false},
 		{"ada", oidc.Claims{"groups": []string{}, "teams": []string{"interns"}}, false, true},
 		{"bob", in("ada", "*", "root", "old"), false, false},
-		{"Group:/team/a", nil, false, false},
-		{"/team/a", nil, false, false},
-		{":/team/a", nil, false, false},
-		{"operators", nil, false, false},
-		{"Group:old", nil, true, false},
+		{"Group:/team/a", in("x"), false, false},
+		{"/team/a", in("x"), false, false},
+		{":/team/a", in("x"), false, false},
+		{"operators", in("x"), false, false},
+		{"Group:old", in("x"), true, false},
 	} {
 		for _, g := range []*Guard{w.Guard, w.mirrored()} {
 			id, err := g.Token(t.Context(), client, p.Token(c.name, c.claims))

@@ -66,11 +66,7 @@ func (g *Guard) oauthToken(ctx context.Context, peer Peer, token, actAs string) 
 		return g.conclude(ctx, began, id, "the token is bound to a client certificate that this connection did not present")
 	}
 	g.warnOfMissingGroupsClaim(&id, grant.OtherLists)
-	if g.rules().deniesOneOf(grant.OtherNames) { // the name of the claim may be misspelt, which must not lift a denial
-		id.Groups = ""
-	}
 	g.warnOfUnknownGroups(&id)
-	g.warnOfEscapedDenials(&id, grant.OtherLists)
 	return g.conclude(ctx, began, id, g.checkTokenName(&id))
 }
 

@@ -21,7 +21,6 @@ type rules struct {
 
 	superGroups    map[string]bool // by name
 	namedGroups    map[string]bool // those that an ACL names
-	deniedGroups   map[string]bool // those that a denial names
 	deletedUsers   map[string]bool // see Snapshot
 	exclusiveNames bool            // see Snapshot
 }
@@ -52,7 +51,7 @@ func newRules(s *Snapshot) *rules {
 	r := &rules{
 		Access: s.Access, superUsers: setOf(s.SuperUsers), superGroups: setOf(s.SuperGroups), exclusiveNames: s.ExclusiveNames,
 		users: map[string]*store.User{}, tokens: map[string]token{}, acls: map[subject]*grants{},
-		namedGroups: map[string]bool{}, deniedGroups: map[string]bool{}, deletedUsers: setOf(s.DeletedUsers),
+		namedGroups: map[string]bool{}, deletedUsers: setOf(s.DeletedUsers),
 	}
 	for name, u := range s.Users {
 		r.addUser(name, u)
@@ -87,7 +86,6 @@ func (r *rules) addACL(row store.ACL) {
 	}
 	r.namedGroups[name] = true
 	if acl.Permission == ops.Deny {
-		r.deniedGroups[name] = true
 		r.index(subject{anyGroup, acl.ResourceType, true}, acl)
 	}
 }

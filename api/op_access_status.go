@@ -23,8 +23,6 @@ type AccessStatusResponse struct {
 	Anonymous []access.Stranger `json:"anonymous" doc:"By address and permission."`
 	More      bool              `json:"more" doc:"A node has seen more clients than it can track."`
 	Silent    []string          `json:"silent" doc:"Nodes that did not report their clients."`
-
-	GroupsClaimOptional bool `json:"groups_claim_optional,omitzero" doc:"An OAuth token without the groups claim is accepted, in no group."`
 }
 
 // Validate has nothing to check.
@@ -56,7 +54,6 @@ func accessStatus(
 ) (*AccessStatusResponse, raftnode.ReadInfo, error) {
 	response := &AccessStatusResponse{}
 	response.On, response.Users, response.ACLs = e.guard.Summary()
-	response.GroupsClaimOptional = e.guard.GroupsClaimIsOptional()
 	for node, text := range e.node.Notes(ctx) {
 		var n anonymousClients
 		if json.Unmarshal(text, &n) != nil {

@@ -96,13 +96,11 @@ func (c *Config) checkClaims(token *jwt.JSONWebToken, now time.Time) (Grant, err
 	}
 	validity := min(registered.Expiry.Time().Sub(now), longestValidity) + c.ClockSkew
 	grant := Grant{Name: name, Expires: now.Add(validity), Groups: all.groups(c.GroupsClaim), Certificate: certificate}
-	if grant.Groups.Known() && all.find(c.GroupsClaim) == nil {
+	if c.GroupsClaim != "" && !all.isWithheld(c.GroupsClaim) && all.find(c.GroupsClaim) == nil {
 		if c.GroupsClaimRequired {
 			return Grant{}, &Rejection{"the token does not have the required claim named by sasl.oauthbearer.groups.claim.name", name}
 		}
-		lists := all.lists(maxListDepth)
-		grant.OtherLists = fmt.Sprint(lists)
-		grant.OtherNames = all.namesIn(lists)
+		grant.OtherLists = fmt.Sprint(all.lists(maxListDepth))
 	}
 	return grant, nil
 }

@@ -126,7 +126,7 @@ func TestGroupsOfAToken(t *testing.T) {
 		{"groups", oidc.Claims{"groups": []string{"b", "a", "b", "", "x\ny"}}, "\na\nb\n"},
 		{"groups", oidc.Claims{"groups": many}, oauth.GroupsOf(many...)},
 		{"groups", oidc.Claims{"groups": "Domain Users"}, oauth.GroupsOf("Domain Users")},
-		{"groups", nil, oauth.GroupsOf()},
+		{"groups", nil, unknown},
 		{"cognito:groups", oidc.Claims{"cognito:groups": some}, oauth.GroupsOf(some...)},
 		{"https://example.com/groups", oidc.Claims{"https://example.com/groups": some}, oauth.GroupsOf(some...)},
 		{"realm_access.roles", oidc.Claims{"realm_access": object{"roles": some}}, oauth.GroupsOf(some...)},

@@ -32,7 +32,7 @@ type Config struct {
 	// GroupsClaim is the claim that holds the names of groups. If it is empty, the groups of every token are unknown.
 	// Here and in SubjectClaim, dots lead into nested claims.
 	GroupsClaim string
-	// GroupsClaimRequired rejects a token without GroupsClaim, which would otherwise be in no group, and so under no group's denials.
+	// GroupsClaimRequired rejects a token without GroupsClaim, whose groups would otherwise be unknown.
 	GroupsClaimRequired bool
 	// AccessTokensOnly rejects ID tokens.
 	AccessTokensOnly bool

@@ -41,15 +41,13 @@ func (g Groups) All() iter.Seq[string] {
 	}
 }
 
-// groups returns those in the named claim. Providers omit the claim for a user without groups, and some write a single group
+// groups returns those in the named claim. A missing claim leaves the groups unknown. Some providers write a single group
 // as a string.
 func (c claimSet) groups(claim string) Groups {
 	if claim == "" || c.isWithheld(claim) {
 		return ""
 	}
 	switch value := c.find(claim).(type) {
-	case nil:
-		return GroupsOf()
 	case string:
 		return GroupsOf(value)
 	case []any:
@@ -101,13 +99,4 @@ func (c claimSet) lists(depth int) (names []string) {
 	}
 	slices.Sort(names)
 	return names
-}
-
-// namesIn returns the elements of the named lists.
-func (c claimSet) namesIn(lists []string) Groups {
-	var names []string
-	for _, list := range lists {
-		names = slices.AppendSeq(names, c.groups(list).All())
-	}
-	return GroupsOf(names...)
 }

@@ -52,8 +52,6 @@ type Grant struct {
 	Certificate string
 	// OtherLists is set if the token lacks Config.GroupsClaim. It names, for a log, the claims that might have been meant.
 	OtherLists string
-	// OtherNames are the elements of those lists.
-	OtherNames Groups
 }
 
 // Verifier verifies tokens. It is safe for concurrent use.
@@ -109,11 +107,6 @@ func New(config Config, cacheFile string, logger *slog.Logger) (*Verifier, error
 
 // SharedNames returns Config.SharedNames, which is for the caller to enforce.
 func (v *Verifier) SharedNames() string { return cmp.Or(v.config.SharedNames, SharedNamesAuto) }
-
-// AdmitsWithoutGroups reports whether a token may lack the groups claim, and then counts as being in no group.
-func (v *Verifier) AdmitsWithoutGroups() bool {
-	return v.config.GroupsClaim != "" && !v.config.GroupsClaimRequired
-}
 
 // IsJWT reports whether a secret has the form of a JSON Web Token, which the tokens of cpnode itself do not.
 func IsJWT(secret string) bool { return strings.Count(secret, ".") == 2 }

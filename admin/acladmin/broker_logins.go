@@ -51,20 +51,6 @@ func MayHaveDisklessBrokers(ctx context.Context, plane Plane) bool {
 	})
 }
 
-// GroupDenialWarnings precedes the creation of ACLs.
-func GroupDenialWarnings(ctx context.Context, plane Plane, acls []ops.ACL) (warnings []string) {
-	deniesGroup := func(acl ops.ACL) bool { return acl.NamesGroup() && acl.Permission == ops.Deny }
-	if !slices.ContainsFunc(acls, deniesGroup) {
-		return nil
-	}
-	// A caller who may create ACLs may also read the status. Any other error ends the command later.
-	if status, err := plane.AccessStatus(ctx, &api.AccessStatusRequest{}); err == nil && status.GroupsClaimOptional {
-		warnings = append(warnings, "a token without the groups claim bypasses the deny ACLs of its groups; set "+
-			"sasl.oauthbearer.groups.claim.required on all nodes and brokers to reject such tokens")
-	}
-	return warnings
-}
-
 // BrokerLoginWarnings precedes a deletion that takes a login or a permission from a user. It returns none if the ACLs cannot be read,
 // because the deletion then fails for the same reason.
 func BrokerLoginWarnings(ctx context.Context, plane Plane, user string) []string {

@@ -66,7 +66,6 @@ func TestAStrictNode(t *testing.T) {
 		return regexp.MustCompile(`pool +user`).MatchString(typing(t, exitOK, "", "user list"+ada))
 	}, time.Minute, 50*time.Millisecond)
 	require.Regexp(t, `(?s)pool +cluster +allow alter.*pool +cluster +allow cluster_action`, typing(t, exitOK, "", "acl list"+ada))
-	require.Contains(t, typing(t, exitOK, "", "acl add Group:temps --deny read --topic a"+ada), "groups.claim.required")
 }
 
 func TestLimitsOfTLSAndSASLAreValidated(t *testing.T) {

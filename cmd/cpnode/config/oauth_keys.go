@@ -33,8 +33,7 @@ var oauthKeys = []Key{
 	{"sasl.oauthbearer.groups.claim.name", false, func(c *Config) value { return text(&c.OAuth.GroupsClaim, "") },
 		"The claim that lists a token's groups, for ACLs that name Group:NAME. Use dots to select a nested claim."},
 	{"sasl.oauthbearer.groups.claim.required", false, func(c *Config) value { return boolean(&c.OAuth.GroupsClaimRequired) },
-		"Reject a token without the groups claim. Otherwise such a token belongs to no group, so " +
-			"deny ACLs for groups do not apply to the token."},
+		"Reject a token without the groups claim. Otherwise the deny ACLs of all groups apply to such a token."},
 	{"sasl.oauthbearer.shared.names", false, sharedNames,
 		"Whether a token's principal may have the same name as a stored user, a certificate subject or ANONYMOUS, and so get " +
 			"that principal's permissions. auto rejects such tokens, unless the cluster was created before 0.5.0."},

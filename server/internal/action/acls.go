@@ -81,8 +81,7 @@ func createACLs(ctx context.Context, s *session, in *newACLs) (*plan, error) {
 		return nil, err
 	}
 	p := previewACLs(acls, slices.Concat(ofPatterns, ofUsers, s.lockoutWarnings(ctx, acls, ops.Deny),
-		acladmin.GroupDenialWarnings(ctx, s.plane, acls), acladmin.DeniedAdministratorWarnings(ctx, s.plane, acls, nil),
-		acladmin.AccessOffWarnings(ctx, s.plane, acls)))
+		acladmin.DeniedAdministratorWarnings(ctx, s.plane, acls, nil), acladmin.AccessOffWarnings(ctx, s.plane, acls)))
 	p.Question = "Create " + words.Counted(len(acls), "ACL") + "?"
 	// A deny ACL can take away access.
 	p.Destructive = in.Permission == ops.Deny

@@ -38,8 +38,3 @@ func WarnOfUnknownUsers(ctx context.Context, s *connection.Session, names, known
 func WarnOfDeniedAdministrators(ctx context.Context, s *connection.Session, acls []ops.ACL, newRoles map[string]string) {
 	output.WarnOfEach(s.Cmd, acladmin.DeniedAdministratorWarnings(ctx, s.Client, acls, newRoles))
 }
-
-// WarnOfGroupDenials prints acladmin.GroupDenialWarnings.
-func WarnOfGroupDenials(ctx context.Context, s *connection.Session, acls []ops.ACL) {
-	output.WarnOfEach(s.Cmd, acladmin.GroupDenialWarnings(ctx, s.Client, acls))
-}

@@ -31,7 +31,6 @@ func (p *plan) planACLs(ctx context.Context) error {
 	permission.WarnOfUnknownPrincipals(ctx, p.Session, missing, p.declaredUsers())
 	permission.WarnOfDeniedAdministrators(ctx, p.Session, missing, p.declaredRoles())
 	permission.WarnIfOwnPermission(ctx, p.Session, missing, ops.Deny)
-	permission.WarnOfGroupDenials(ctx, p.Session, missing)
 	// Denials are the first to come and the last to go, so that no step allows what is denied both before and after.
 	slices.SortStableFunc(missing, func(a, b ops.ACL) int { return cmp.Compare(b.Permission, a.Permission) })
 	slices.SortStableFunc(extra, func(a, b ops.ACL) int { return cmp.Compare(a.Permission, b.Permission) })

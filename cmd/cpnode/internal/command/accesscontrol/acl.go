@@ -56,7 +56,6 @@ registry subjects.`,
 			output.Warn(s.Cmd, "--host is empty, so the ACLs apply to all hosts")
 		}
 		permission.WarnIfOwnPermission(ctx, s, acls, ops.Deny)
-		permission.WarnOfGroupDenials(ctx, s, acls)
 		answer, err := s.CreateAcls(ctx, &ops.CreateAclsRequest{ACLs: acls})
 		if err != nil {
 			return err

@@ -58,6 +58,7 @@ func makeVerbs() map[string]*verb {
 	all["fence-broker"].run = runFenceBroker
 	all["get-files-to-delete"].run = runFilesToDelete
 	all["list-topics"].run = runListTopics
+	all["undelete-topic"].run = runUndeleteTopic
 	for _, v := range slices.Concat(adminVerbs, migrationVerbs) {
 		if all[v.name] != nil {
 			panic("api: verb " + v.name + " is registered twice")

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/cpnode/cpnode/api/console"
 	"github.com/cpnode/cpnode/internal/base/words"
@@ -110,34 +109,4 @@ func NameInTrashWarnings(ctx context.Context, plane Plane, name string) []string
 		return nil
 	}
 	return []string{EmptyTopicWarning(named[len(named)-1])}
-}
-
-// LostDenialsWarnings precede the restoration of a topic under another name. ACLs go by name, so its records leave their
-// denials. explain words the error if the ACLs cannot be read.
-func LostDenialsWarnings(ctx context.Context, plane Plane, oldName, newName string, explain func(error) error) []string {
-	all, err := plane.DescribeAcls(ctx, &ops.DescribeAclsRequest{})
-	if ctx.Err() != nil {
-		return nil
-	}
-	if err != nil {
-		return []string{"denials of " + oldName + " may not apply to " + newName + "; the ACLs were not checked: " + explain(err).Error()}
-	}
-	deniesNewName := func(like ops.ACL) bool {
-		return slices.ContainsFunc(all.ACLs, func(acl ops.ACL) bool {
-			covers := acl.Covers(newName)
-			acl.ResourceName, acl.PatternType = like.ResourceName, like.PatternType
-			return covers && acl == like
-		})
-	}
-	var principals []string
-	for _, acl := range all.ACLs {
-		if acl.Permission == ops.Deny && acl.ResourceType == ops.ResourceTopic && acl.Covers(oldName) && !deniesNewName(acl) {
-			principals = append(principals, acl.Principal)
-		}
-	}
-	if len(principals) == 0 {
-		return nil
-	}
-	return []string{fmt.Sprintf("the denials of topic %s for %s do not apply to %s: add them with `cpnode acl add`",
-		oldName, strings.Join(slices.Compact(slices.Sorted(slices.Values(principals))), ", "), newName)}
 }

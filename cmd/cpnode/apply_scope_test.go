@@ -199,6 +199,8 @@ func TestChangesThatProtectLessThanTheySeemTo(t *testing.T) {
 		{exitOK, "", "topic delete pii --yes" + at, ""},
 		{exitOK, "", "topic undelete pii --name kept-pii" + at, "^topic kept-pii"},
 		{exitOK, "", "topic delete kept-pii --yes" + at, ""},
-		{exitOK, "", "topic undelete kept-pii --name old" + at, "^warning: the denials .* for User:shop do not apply to old"},
+		{exitFailed, "", "topic undelete kept-pii --name old" + at, `do not cover old \(\w+ for User:shop\): add the same ACLs`},
+		{exitOK, "", "acl add shop --deny all --topic old" + at, ""},
+		{exitOK, "", "topic undelete kept-pii --name old" + at, "restored"},
 	})
 }

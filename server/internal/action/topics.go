@@ -204,18 +204,13 @@ type topicRestoration struct {
 	Name string `json:"name"`
 }
 
-// undeleteTopic plans the restoration of a deleted topic from the trash. The plan warns if deny ACLs on the old name would not cover a new
-// name.
+// undeleteTopic plans the restoration of a deleted topic from the trash.
 func undeleteTopic(ctx context.Context, s *session, in *topicRestoration) (*plan, error) {
 	t, err := s.describeTopic(ctx, &ops.DescribeTopicRequest{TopicID: in.ID})
 	if err != nil {
 		return nil, err
 	}
 	name, p := cmp.Or(in.Name, t.TopicName), &plan{}
-	if name != t.TopicName {
-		p.Warnings = topicadmin.LostDenialsWarnings(ctx, s.plane, t.TopicName, name, refusal)
-	}
-	p.facts = []any{p.Warnings}
 	p.apply = func(ctx context.Context) (string, error) {
 		_, err := topicadmin.Undelete(ctx, s.plane, t.TopicID, name)
 		return fmt.Sprintf("Topic %s was restored with %s.", name, words.Counted(t.Partitions, "partition")), err

@@ -36,9 +36,6 @@ Requires the permission alter on the cluster.`,
 			return err
 		}
 		name := cmp.Or(*newName, topic.TopicName)
-		if name != topic.TopicName {
-			warnOfLostDenials(ctx, s, topic.TopicName, name)
-		}
 		answer, err := topicadmin.Undelete(ctx, s.Client, topic.TopicID, name)
 		return s.Report(answer, err, func(p *output.Printer) {
 			p.Linef("topic %s  %s  restored with %s", name, topic.TopicID, output.Counted(topic.Partitions, "partition"))
@@ -74,9 +71,4 @@ func topicInTrash(ctx context.Context, client *api.Client, nameOrID string) (*op
 	}
 	return nil, fmt.Errorf("topic %s does not exist, or was purged; `%s topic list --deleted` shows the topics that can be restored",
 		nameOrID, cli.Program)
-}
-
-// warnOfLostDenials precedes the restoration of a topic under another name.
-func warnOfLostDenials(ctx context.Context, s *connection.Session, oldName, newName string) {
-	output.WarnOfEach(s.Cmd, topicadmin.LostDenialsWarnings(ctx, s.Client, oldName, newName, connection.ExplainNoAnswer))
 }

@@ -63,12 +63,17 @@ func (e *Embedded) authorize(ctx context.Context, identity *access.Identity, op 
 	if len(topics) == 0 {
 		return e.requireClusterPermission(identity, op.need, op.name)
 	}
+	return e.authorizeTopics(ctx, identity, op, topics)
+}
+
+// authorizeTopics checks a permission on each of some topics.
+func (e *Embedded) authorizeTopics(ctx context.Context, identity *access.Identity, op *operation, topics []topicPermission) error {
 	permissions, err := e.resolveTopicNames(ctx, topics)
 	for _, r := range permissions {
 		if r.Operation == access.Create && e.mayCreateAnyTopic(identity) && !e.guard.Reserves(r.Right) {
 			continue
 		}
-		if err := e.guard.AuthorizeRequest(identity, r.Right, op.name); err != nil {
+		if err := e.authorizeOnTopic(identity, r.Right, op.name); err != nil {
 			if r.Name != "" && e.guard.Sees(identity, access.Describe.Topic(r.Name)) {
 				return err // the caller knows the name, which is what an ACL needs
 			}
@@ -93,12 +98,20 @@ func (e *Embedded) authorizeTable(
 		return err
 	})
 	if err == nil {
-		err = e.guard.AuthorizeRequest(identity, operation.Topic(topic), request)
+		err = e.authorizeOnTopic(identity, operation.Topic(topic), request)
 	}
 	if ops.HasCode(err, ops.Unauthorized) {
 		return ops.Errorf(ops.Unauthorized, "%s lacks the permission %s on the table's TOPIC", identity.Principal(), operation)
 	}
 	return err
+}
+
+// authorizeOnTopic checks one permission. A caller may describe each topic that the caller sees.
+func (e *Embedded) authorizeOnTopic(identity *access.Identity, right access.Right, request string) error {
+	if right.Operation == access.Describe {
+		return e.visibilityOf(identity).require(right, request)
+	}
+	return e.guard.AuthorizeRequest(identity, right, request)
 }
 
 // mayCreateAnyTopic reports whether a caller has Kafka's permission Create on the cluster.
@@ -156,6 +169,10 @@ func (e *Embedded) run(
 	if err := e.authorize(ctx, identity, op, req); err != nil {
 		return nil, Info{}, err
 	}
+	handle, err := e.handlerFor(ctx, identity, op, req)
+	if err != nil {
+		return nil, Info{}, err
+	}
 	if read.Level == raftnode.Stale {
 		e.noteReader(req)
 	}
@@ -167,7 +184,7 @@ func (e *Embedded) run(
 	if isAudited && op.audited {
 		resources = e.describeResources(ctx, req) // afterwards, a deleted topic would have no name
 	}
-	response, info, err := op.verb.run(context.WithValue(ctx, callerKey{}, identity), e, req, read)
+	response, info, err := handle(context.WithValue(ctx, callerKey{}, identity), e, req, read)
 	if bytes := inlineBytesOf(req); bytes > 0 && err == nil {
 		e.inline.replicated.Add(bytes)
 	}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"github.com/cpnode/cpnode/access"
@@ -60,10 +61,11 @@ func (s *BrokerServer) route(w http.ResponseWriter, r *http.Request) error {
 		w.Header().Set("Allow", "GET, HEAD")
 		return ops.Errorf(ops.MethodNotAllowed, "%s accepts only GET or HEAD", path)
 	case path == metricsPath:
-		if err := s.admitObserver(r); err != nil {
+		gatherer, err := s.admitObserver(r)
+		if err != nil {
 			return err
 		}
-		promhttp.HandlerFor(s.config.Gatherer, promhttp.HandlerOpts{}).ServeHTTP(w, r)
+		promhttp.HandlerFor(gatherer, promhttp.HandlerOpts{}).ServeHTTP(w, r)
 	case path == "/readyz":
 		sendHealth(w, r, s.readiness(r))
 	case s.remote.clusterReplaced.Load(): // as after a restore; only a restart helps, which a liveness probe then causes
@@ -84,7 +86,7 @@ func (s *BrokerServer) readiness(r *http.Request) health {
 	// A probe without credentials must not count as a failed login.
 	probe := guard.Current() && !hasCredentials(r) && guard.Asks(s.config.peerOf(r))
 	switch {
-	case !probe && s.admitObserver(r) == nil:
+	case !probe && s.mayObserve(r):
 		return health{Reason: err.Error()}
 	case !guard.Current():
 		return health{Reason: "not ready: " + errNoRules.Message}
@@ -94,22 +96,27 @@ func (s *BrokerServer) readiness(r *http.Request) health {
 
 var errNoRules = ops.Errorf(ops.NoLeader, "this broker has no control plane, and cannot verify credentials; its log gives the reason")
 
-// admitObserver returns an error for a client that may not see details and metrics. Before its first contact with the cluster, a broker
-// has nothing of that to reveal, so it admits anybody unless the listener requires a login.
-func (s *BrokerServer) admitObserver(r *http.Request) error {
+func (s *BrokerServer) mayObserve(r *http.Request) bool {
+	_, err := s.admitObserver(r)
+	return err == nil
+}
+
+// admitObserver returns the metrics that a client may see, or an error for a client that may not see details and metrics. Before its
+// first contact with the cluster, a broker has nothing of that to reveal, so it admits anybody unless the listener requires a login.
+func (s *BrokerServer) admitObserver(r *http.Request) (prometheus.Gatherer, error) {
 	peer := s.config.peerOf(r)
 	guard := s.remote.Guard()
 	if s.remote.ClusterID() == "" && !peer.Asked {
-		return nil
+		return s.config.Gatherer, nil
 	}
 	if !guard.Current() {
-		return errNoRules
+		return nil, errNoRules
 	}
 	identity, err := s.hosts.logIn(guard, peer, r)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	return s.authorize(identity, forObservers)
+	return visibleMetrics(s.config.Gatherer, guard, identity), s.authorize(identity, forObservers)
 }
 
 // authorize returns an error unless the caller is allowed at least one of the operations on the cluster.

@@ -18,8 +18,7 @@ import (
 type filteredRead func(context.Context, *Embedded, ops.Request, raftnode.ReadOptions) (any, Info, error)
 
 // filteredReads are the operations that the web UI and the command line call below consolePath, where they need no permission and
-// respond with only what the user may see. Under /v1 they are all or nothing, because a program must never mistake a partial list for
-// the whole.
+// respond with only what the user may see. Under /v1 they need a permission on the cluster, and omit only what a deny ACL hides.
 var filteredReads = map[string]filteredRead{
 	"cluster-health":   filtered(visibleHealth),
 	"get-overview":     filtered(visibleOverview),
@@ -134,27 +133,4 @@ func queryTopic(ctx context.Context, e *Embedded, topic, verb string, req ops.Re
 		err = e.visibilityOfCaller(ctx).require(access.Describe.Topic(topic), verb)
 	}
 	return response, info, err
-}
-
-// visibleHealth leaves out the held-back producers of hidden topics. Without a permission on the cluster, the others are all that
-// remains. No finding names a topic or a group.
-func visibleHealth(
-	ctx context.Context, e *Embedded, r *ClusterHealthRequest, read raftnode.ReadOptions,
-) (*ClusterHealthResponse, raftnode.ReadInfo, error) {
-	health, readInfo, err := clusterHealth(ctx, e, r, read)
-	if err != nil {
-		return nil, readInfo, err
-	}
-	v := e.visibilityOfCaller(ctx)
-	var heldBack []ops.HeldBackProducer
-	for _, p := range health.Status.HeldBack {
-		if !v.hidesTopic(p.Topic) {
-			heldBack = append(heldBack, p)
-		}
-	}
-	if !v.cluster {
-		health = &ClusterHealthResponse{NodeID: health.NodeID}
-	}
-	health.Status.HeldBack = heldBack
-	return health, readInfo, nil
 }

@@ -72,8 +72,8 @@ func pages() []page {
 const metricsPath = "/metrics"
 
 func (s *Server) showMetrics(w http.ResponseWriter, r *http.Request) {
-	if s.admit(w, r, forObservers) != nil {
-		promhttp.HandlerFor(s.config.Gatherer, promhttp.HandlerOpts{}).ServeHTTP(w, r)
+	if caller := s.admit(w, r, forObservers); caller != nil {
+		promhttp.HandlerFor(visibleMetrics(s.config.Gatherer, s.embedded.guard, caller), promhttp.HandlerOpts{}).ServeHTTP(w, r)
 	}
 }
 

@@ -29,12 +29,17 @@ func (s *Server) watch(w http.ResponseWriter, r *http.Request) {
 	if identity == nil {
 		return
 	}
+	isRestricted := func() bool { return isRestrictedObserver(s.embedded.guard, identity, ops.ResourceTopic) }
+	if isRestricted() {
+		s.reject(w, r, errRestricted(identity, r.URL.Path))
+		return
+	}
 	started := time.Now()
 	m := s.embedded.watches
 	ctx, cancel := context.WithCancel(r.Context())
 	defer cancel()
 	defer context.AfterFunc(s.closing, cancel)()
-	allowed := func() bool { return s.embedded.hasClusterPermission(identity, forObservers) }
+	allowed := func() bool { return s.embedded.hasClusterPermission(identity, forObservers) && !isRestricted() }
 	defer s.embedded.guard.Watch(allowed, cancel)()
 	from, err := watchFrom(r)
 	if err == nil {

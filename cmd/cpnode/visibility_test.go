@@ -137,6 +137,7 @@ func TestOneRuleDecidesWhatAUserSees(t *testing.T) {
 		}
 		c.checkGroupWithAHiddenTopic()
 		c.checkDenialOfAnOperator()
+		c.checkTopicDeniedToAnOperator()
 		c.checkChangesOfATeam()
 	})
 }
@@ -271,6 +272,35 @@ func (c *sharedCluster) checkChangesOfATeam() {
 		{exitOK, "", "topic delete shop.orders --now --yes" + team, `permanently\n$`},
 		{exitFailed, "", "table drop shop_typo --yes" + team, "no table shop_typo that you may describe"},
 	})
+}
+
+func (c *sharedCluster) checkTopicDeniedToAnOperator() {
+	typing(c.T, exitOK, "", "acl add operator --deny describe --topic bank.*"+c.as("admin"))
+	hidden, err := c.node.Plane().DescribeTopic(c.Context(), &ops.DescribeTopicRequest{TopicName: "bank.loans"})
+	require.NoError(c, err)
+	for _, operation := range []string{"list-topics", "list-tables", "get-overview", "get-cost"} {
+		_, response := c.request("operator", http.MethodPost, "/v1/"+operation, "{}")
+		require.Equal(c, sharedNames[1:], namesIn(response), operation)
+	}
+	_, metrics := c.request("operator", http.MethodGet, "/metrics", "")
+	require.Equal(c, sharedNames[1:], namesIn(metrics))
+	for operation, body := range map[string]string{
+		"describe-topic": `{"topic_name": "bank.loans"}`,
+		"describe-table": `{"name": "bank_loans"}`,
+		"get-log-info":   `{"requests":[{"topic_id":"` + hidden.TopicID.String() + `","partition":0}]}`,
+		"get-offsets":    `{"group_id": "shop.orders"}`,
+	} {
+		status, response := c.request("operator", http.MethodPost, "/v1/"+operation, body)
+		require.Equal(c, http.StatusForbidden, status, "%s: %s", operation, response)
+	}
+	status, _ := c.request("operator", http.MethodGet, "/v1/watch", "")
+	require.Equal(c, http.StatusForbidden, status)
+	for _, line := range []string{
+		"cluster status", "topic list", "topic describe shop.orders", "group list", "group describe shop.orders", "table list",
+		"table describe shop.orders", "txn list", "cost --storage-price 0.023",
+	} {
+		require.NotContains(c, typing(c.T, exitOK, "", line+c.as("operator")), "bank", line)
+	}
 }
 
 func (c *sharedCluster) checkDenialOfAnOperator() {

@@ -63,7 +63,7 @@ func (d Damage) Affected() string {
 // ObjectsStatus is the cluster's list of missing and corrupt objects, and the state of automatic repair.
 type ObjectsStatus struct {
 	Lost        []Damage       `json:"lost,omitzero" doc:"Up to 100 objects and table files that are missing, corrupt or unreadable."`
-	HasMore     bool           `json:"has_more,omitzero" doc:"More were found than the list holds."`
+	HasMore     bool           `json:"has_more,omitzero" doc:"The list has overflowed, and other objects remain to be checked."`
 	HasCopy     bool           `json:"has_copy,omitzero" doc:"The leader has a mirror's copy, from which it repairs these objects."`
 	CopyProblem string         `json:"copy_problem,omitzero" doc:"Why the mirror's copy cannot be used."`
 	Repairs     []ObjectRepair `json:"repairs,omitzero" doc:"The last ten automatic repairs of the past week, the newest first."`
@@ -81,6 +81,9 @@ const shownObjects = 3
 func (s *ObjectsStatus) findings() (found []Finding) {
 	if len(s.Lost) > 0 {
 		found = append(found, s.lostFinding())
+	} else if s.HasMore {
+		found = append(found, newFinding(problem.ObjectsLost, "some objects",
+			"The list of lost objects has overflowed, and the leader is still checking the objects that did not fit"))
 	}
 	if s.CopyProblem != "" {
 		found = append(found, newFinding(problem.RepairCopyUnusable, "", s.CopyProblem))

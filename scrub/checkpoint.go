@@ -31,13 +31,10 @@ const (
 // Search.
 type checkpoint struct {
 	progress
+	backlog
 	Findings []Finding `json:"findings,omitzero"`
-	// HasMore means that some findings were dropped because the list was full.
-	HasMore bool `json:"has_more,omitzero"`
 	// Repairs are the latest automatic repairs, the newest first.
 	Repairs []api.ObjectRepair `json:"repairs,omitzero"`
-	// Search holds the cursors of the search for more missing objects, while a search is in progress.
-	Search []uint64 `json:"search,omitempty"`
 }
 
 // progress is the position of the scrub.
@@ -65,6 +62,9 @@ func readCheckpoint(ctx context.Context, objects objectstore.Store, cluster stri
 	isValid := json.Unmarshal(content, &n) == nil && n.Slot >= 0
 	if isGone || !isValid {
 		return checkpoint{}, nil
+	}
+	if n.HasMore && n.isEmpty() { // release 0.8.0 ends its search when the list overflows
+		n.Search = []uint64{0}
 	}
 	return n, nil
 }

@@ -98,8 +98,7 @@ func (l *list) set(f Finding) bool {
 	return true
 }
 
-// remove deletes the finding for a key, and reports whether the key was listed. Removing the last finding also clears HasMore, the flag
-// for findings that did not fit.
+// remove deletes the finding for a key, and reports whether the key was listed.
 func (l *list) remove(key string) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -108,17 +107,8 @@ func (l *list) remove(key string) bool {
 		return false
 	}
 	l.checkpoint.Findings = slices.Delete(slices.Clone(l.checkpoint.Findings), at, at+1)
-	l.checkpoint.HasMore = l.checkpoint.HasMore && len(l.checkpoint.Findings) > 0
 	l.hasChanged = true
 	return true
-}
-
-// recordOverflow records that a finding was dropped because the list was full.
-func (l *list) recordOverflow() {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.hasChanged = l.hasChanged || !l.checkpoint.HasMore
-	l.checkpoint.HasMore = true
 }
 
 // recordRepair adds a repair to the checkpoint, and keeps only the newest maxRepairs repairs.
@@ -130,12 +120,17 @@ func (l *list) recordRepair(repair api.ObjectRepair) {
 	l.hasChanged = true
 }
 
-// setSearch stores in the checkpoint the position of the search for more missing objects.
-func (l *list) setSearch(cursors []uint64) {
+// updateBacklog applies a change to the backlog, and reports whether the backlog differs afterwards.
+func (l *list) updateBacklog(change func(*backlog)) (hasChanged bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.hasChanged = l.hasChanged || !slices.Equal(cursors, l.checkpoint.Search)
-	l.checkpoint.Search = slices.Clone(cursors)
+	b := l.checkpoint.clone()
+	change(&b)
+	b.HasMore = b.HasMore && !b.isEmpty()
+	hasChanged = !b.equal(l.checkpoint.backlog)
+	l.hasChanged = l.hasChanged || hasChanged
+	l.checkpoint.backlog = b
+	return hasChanged
 }
 
 // setProgress stores the scrub's position in the checkpoint.

@@ -15,7 +15,13 @@ const describedObjects = 5
 func (r *Repairer) registerMetrics(m worker.Metrics) {
 	r.repaired = m.Counter("repaired_objects_total", "Objects and table files that this node has repaired from the copy.")
 	m.GaugeFunc("lost_objects", "On the leader: objects and table files that are missing, corrupt or unreadable, up to 100.",
-		func() float64 { return float64(len(r.list.snapshot().Findings)) })
+		func() float64 {
+			n := r.list.snapshot()
+			if n.HasMore { // the alert must continue until the objects that did not fit into the list have been checked
+				return float64(max(len(n.Findings), 1))
+			}
+			return float64(len(n.Findings))
+		})
 	m.GaugeFunc("copy_failing", "On the leader: 1 if the copy used for automatic repair is unreadable, or is not a copy of this cluster.",
 		func() float64 {
 			if r.Status().CopyProblem != "" {

@@ -81,6 +81,8 @@ type Repairer struct {
 	isCopyCheckDue      bool              // the next step checks the copy, regardless of checkAt
 	nextExaminationAt   time.Time         // when the rate limit allows the next examination
 	search              search
+	hasJustReviewed     bool // the search takes the next turn
+	repairCount         int
 	hasIntactTableFiles bool // the next step must call OnTableFilesIntact
 }
 
@@ -127,7 +129,7 @@ func (r *Repairer) Run(ctx context.Context) {
 		})
 		// While another cluster owns the object store prefix, missing objects are expected. Drop the list, and check again later.
 		if errors.Is(err, errNotOwner) {
-			r.list.forget()
+			r.reset(ctx)
 			return firstReview, nil
 		}
 		return 0, err
@@ -220,8 +222,8 @@ func (r *Repairer) saveIfDue(ctx context.Context) {
 }
 
 // step performs one task, the first that is due among these: removing findings that the state no longer needs, checking the mirror copy,
-// examining a reported object, continuing the search for missing objects, and reviewing a listed object. If no task is due, step returns
-// the time until the next task.
+// examining a reported object, and reviewing a listed object or continuing the search. If no task is due, step returns the time until the
+// next task.
 func (r *Repairer) step(ctx context.Context) (idle time.Duration, _ error) {
 	if r.hasIntactTableFiles { // a repaired manifest may reveal other lost files
 		r.hasIntactTableFiles = false
@@ -240,16 +242,25 @@ func (r *Repairer) step(ctx context.Context) (idle time.Duration, _ error) {
 	if keys := r.suspects.Take(1); len(keys) > 0 { // a consumer may be waiting for this object
 		return 0, r.examineReported(ctx, keys[0])
 	}
-	if r.isSearching() {
-		return 0, r.continueSearch(ctx)
-	}
 	idle = r.pruneAt.Sub(now)
+	searchAt, hasSearch := r.searchDueAt()
+	if hasSearch {
+		idle = min(idle, searchAt.Sub(now))
+	}
+	isSearchDue := hasSearch && !now.Before(searchAt)
+	// A search can take hours, and reviews can be due all the time, so the two take turns.
+	defersReviews := isSearchDue && r.hasJustReviewed
 	for _, f := range r.list.snapshot().Findings {
 		dueAt := r.reviews[f.ObjectKey].dueAt
-		if !now.Before(dueAt) {
+		if !now.Before(dueAt) && !defersReviews {
+			r.hasJustReviewed = true
 			return 0, r.examine(ctx, f.Need())
 		}
 		idle = min(idle, dueAt.Sub(now))
+	}
+	if isSearchDue {
+		r.hasJustReviewed = false
+		return 0, r.continueSearch(ctx)
 	}
 	if saveAt, isDue := r.list.saveDueAt(); isDue {
 		idle = min(idle, saveAt.Sub(now))

@@ -39,7 +39,7 @@ func (r *Repairer) examine(ctx context.Context, n walk.Need) error {
 	earlier, wasListed := r.list.find(n.Key)
 	// Data objects seldom go missing alone, so look for more.
 	if !wasListed && f.Kind == string(walk.Missing) && n.FileID != 0 {
-		r.beginSearch(n)
+		r.addToBacklog(func(b *backlog) { b.addMissing(n.FileID) })
 	}
 	// List the finding before the repair, which can take minutes. Keep the earlier table name, which a review's need does not have, and
 	// the earlier obstacle until the repair has a new result.
@@ -66,7 +66,7 @@ func (r *Repairer) examine(ctx context.Context, n walk.Need) error {
 		return nil
 	}
 	if !r.list.set(f) {
-		r.list.recordOverflow()
+		r.recordOverflow(f)
 	}
 	return nil
 }
@@ -179,6 +179,7 @@ func (r *Repairer) recordRepair(f Finding) {
 		r.isCopyCheckDue = true // the repair suggests that the copy works again
 	}
 	r.repaired.Inc()
+	r.repairCount++
 	r.worker.Logger.Warn("repaired an object from the copy", "object", f.String())
 	r.OnRepair(f.Damage)
 }

@@ -3,10 +3,12 @@ package server_test
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -333,16 +335,155 @@ func TestTheScrubHasMoreObjectsRepairedThanTheListHolds(t *testing.T) {
 	})
 }
 
+// awaitStatus waits for a status that meets a condition. It is more patient than the test bed, because the leader takes up to a second to
+// confirm that an object is corrupt.
+func (n *damagedNode) awaitStatus(what string, holds func(*api.ClusterStatusResponse) bool) {
+	for deadline := time.Now().Add(15 * time.Minute); time.Now().Before(deadline); time.Sleep(50 * time.Millisecond) {
+		status, err := n.Plane().ClusterStatus(n.T.Context(), &api.ClusterStatusRequest{})
+		require.NoError(n, err)
+		if holds(status) {
+			return
+		}
+	}
+	require.FailNow(n, "waited in vain for "+what)
+}
+
+func hasOverflowed(s *api.ClusterStatusResponse) bool { return s.Objects.HasMore }
+
+func reportsNoLoss(s *api.ClusterStatusResponse) bool {
+	return !slices.ContainsFunc(s.Findings(), func(f api.Finding) bool { return f.Code == "objects_lost" })
+}
+
+// requireCopied requires that a store has every object of copied, whose keys have a prefix there.
+func requireCopied(t *testbed.Bed, objects, copied objectstore.Store, prefix string) {
+	ctx := t.T.Context()
+	require.NoError(t, copied.List(ctx, "", "", func(o objectstore.Object) bool {
+		want, err := objectstore.GetRange(ctx, copied, o.Key, 0, o.Size)
+		require.NoError(t, err)
+		got, err := objectstore.GetRange(ctx, objects, strings.TrimPrefix(o.Key, prefix), 0, o.Size)
+		require.NoError(t, err)
+		require.True(t, bytes.Equal(want, got), o.Key)
+		return true
+	}))
+}
+
+// overflowList makes the list overflow with the given objects, whose intact copies are in copied. It then gives the next leader that copy,
+// and requires that the status reports a loss until all objects are repaired.
+func (n *damagedNode) overflowList(keys []string, copied objectstore.Store) {
+	for _, key := range keys {
+		n.report(key)
+	}
+	n.awaitStatus("the overflow", hasOverflowed)
+	time.Sleep(20 * time.Second) // the leader examines the remaining reports, and saves its checkpoint
+
+	n.config.RepairCopy = newReadOnlyCopy(n.Bed, copied)
+	n.restart()
+	n.awaitStatus("the checkpoint", hasOverflowed)
+	n.awaitStatus("the repairs", reportsNoLoss)
+	requireCopied(n.Bed, n.cluster.Place.Objects, copied, "")
+}
+
+// zeroObjects overwrites the objects with a matching key with zeros, after copying them to another store under a prefix. It returns their
+// keys with that prefix.
+func zeroObjects(t *testbed.Bed, objects, copied objectstore.Store, prefix string, matches func(key string) bool) (keys []string) {
+	moveObjects(t, objects, copied, prefix, matches)
+	require.NoError(t, copied.List(t.Context(), "", "", func(o objectstore.Object) bool {
+		keys = append(keys, o.Key)
+		require.NoError(t, objects.Put(t.Context(), strings.TrimPrefix(o.Key, prefix), bytes.NewReader(make([]byte, o.Size)), o.Size))
+		return true
+	}))
+	return keys
+}
+
+func startNodeWithObjects(t *testbed.Bed, count int) *damagedNode {
+	n := startDamagedNode(t, 0)
+	n.config.DisabledWorkers = []string{"merger"}
+	n.restart()
+	for i := range count {
+		produce(t, n.Server, fmt.Sprintf("record %03d", i))
+	}
+	return n
+}
+
+func TestTheStatusReportsALossUntilTheObjectsBeyondTheListAreRepaired(t *testing.T) {
+	t.Run("missing", func(t *testing.T) {
+		testbed.Run(t, func(t *testbed.Bed) {
+			n, copied := startNodeWithObjects(t, 150), objectstore.NewMemory(time.Now)
+			reported := n.keyOf("record 050")
+			moveObjects(t, n.cluster.Place.Objects, copied, "", ops.IsBrokerKey)
+			n.overflowList([]string{reported}, copied)
+		})
+	})
+	t.Run("corrupt", func(t *testing.T) {
+		testbed.Run(t, func(t *testbed.Bed) {
+			n, copied := startNodeWithObjects(t, 120), objectstore.NewMemory(time.Now)
+			n.overflowList(zeroObjects(t, n.cluster.Place.Objects, copied, "", ops.IsBrokerKey), copied)
+		})
+	})
+}
+
+func TestTheFilesOfATableBeyondTheListAreRepaired(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it commits to a table over a hundred times")
+	}
+	testbed.Run(t, func(t *testbed.Bed) {
+		copied := objectstore.NewMemory(time.Now)
+		access := newReadOnlyCopy(t, copied)
+		var isMounted atomic.Bool
+		access.beforeGet.Store(new(func(string) error {
+			if !isMounted.Load() {
+				return objectstore.ErrNotFound
+			}
+			return nil
+		}))
+		table := startTableNode(t, func(c *server.Config) { c.RepairCopy = access })
+		for i := range 110 {
+			table.commit(fmt.Sprint(i))
+		}
+		n := &damagedNode{Bed: t, Server: table.Server}
+		isData := func(key string) bool { return strings.HasSuffix(key, ".parquet") }
+		for _, key := range zeroObjects(t, table.store.Objects, copied, walk.TablesPrefix, isData) {
+			n.report(key)
+		}
+		n.awaitStatus("the overflow", hasOverflowed)
+		time.Sleep(20 * time.Second) // the leader examines the remaining reports
+		isMounted.Store(true)
+		n.awaitStatus("the repairs", reportsNoLoss)
+		requireCopied(t, table.store.Objects, copied, walk.TablesPrefix)
+	})
+}
+
+func TestTheSearchFindsScatteredLossesAfterAnOutage(t *testing.T) {
+	testbed.Run(t, func(t *testbed.Bed) {
+		n := startNodeWithObjects(t, 450)
+		first, last := n.keyOf("record 000"), n.keyOf("record 449")
+		var isDown atomic.Bool
+		var readsLeft atomic.Int64
+		n.config.Objects = objectstore.Intercept(n.cluster.Place.Objects,
+			func(_ context.Context, kind objectstore.Request, do func() error) error {
+				if isDown.Load() || (kind == objectstore.RequestGet && readsLeft.Add(-1) == 0) {
+					isDown.Store(true)
+					return errors.New("the store is down")
+				}
+				return do()
+			})
+		n.restart()
+		n.delete(first)
+		n.delete(last)
+		readsLeft.Store(50)
+		n.report(first)
+		t.Eventually("the outage", isDown.Load)
+		time.Sleep(2 * time.Minute)
+		isDown.Store(false)
+		n.awaitStatus("both objects", func(s *api.ClusterStatusResponse) bool { return len(s.Objects.Lost) == 2 })
+	})
+}
+
 func TestOneMissingObjectLeadsToTheOthersOfItsAccident(t *testing.T) {
 	testbed.Run(t, func(t *testbed.Bed) {
-		n := startDamagedNode(t, 0)
-		copied := objectstore.NewMemory(time.Now)
+		n, copied := startNodeWithObjects(t, 450), objectstore.NewMemory(time.Now)
 		n.config.RepairCopy = newReadOnlyCopy(t, copied)
-		n.config.DisabledWorkers = []string{"merger"}
 		n.restart()
-		for i := range 450 {
-			produce(t, n.Server, fmt.Sprintf("record %03d", i))
-		}
 		reported := n.keyOf("record 120")
 		require.Equal(t, 450, moveObjects(t, n.cluster.Place.Objects, copied, "", ops.IsBrokerKey))
 		n.report(reported)

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -28,17 +29,22 @@ func (e *Embedded) erasureBoundMs() int64 {
 }
 
 // HoldObjectsRequest keeps the objects that the state refers to, for a backup that is taken afterwards. Until the hold
-// ends, get-files-to-delete lists no file that is marked after it began. A hold is rejected if it would break
+// ends, get-files-to-delete lists no file that is marked after it began. After the backup, repeat the request with only
+// `held_from` and `held_until`, which narrows the hold to the files that exist by then. A hold is rejected if it would break
 // `reclaim.max.dead.age.ms`.
 type HoldObjectsRequest struct {
-	KeepMs int64 `json:"keep_ms" default:"0" min:"0" doc:"How long to hold the objects, up to ten years. 0 only reports complete_until."`
+	KeepMs    int64 `json:"keep_ms" default:"0" min:"0" doc:"How long to hold the objects, up to ten years. 0 creates no hold."`
+	HeldFrom  int64 `json:"held_from,omitzero" default:"0" min:"0" doc:"Of a hold to narrow. Needs feature level 13."`
+	HeldUntil int64 `json:"held_until,omitzero" default:"0" min:"0" doc:"Of a hold to narrow."`
 }
 
 // HoldObjectsResponse describes the hold.
 type HoldObjectsResponse struct {
 	HeldFrom      int64 `json:"held_from" doc:"Unix ms; 0 without a hold."`
-	HeldUntil     int64 `json:"held_until" doc:"Unix ms; 0 without a hold."`
+	HeldUntil     int64 `json:"held_until" doc:"Unix ms; 0 without a hold, or if the hold to narrow has ended."`
 	CompleteUntil int64 `json:"complete_until" doc:"Unix ms until which the objects exist, by hold or grace period; 0 if unknown."`
+	DefaultKeepMs int64 `json:"default_keep_ms,omitzero" doc:"Seven days, or what the erasure bound allows; 0 if no hold is possible."`
+	CanNarrow     bool  `json:"can_narrow,omitzero" doc:"The cluster's feature level allows narrowing the hold."`
 }
 
 // ReleaseObjectsRequest ends a hold of hold-objects early, or all holds. The affected backups can then lose records.
@@ -53,12 +59,15 @@ type ReleaseObjectsResponse struct {
 	Released int64 `json:"released"`
 }
 
-const longestHold = 3650 * 24 * time.Hour
+const defaultHold, longestHold = 7 * 24 * time.Hour, 3650 * 24 * time.Hour
 
-// Validate bounds the duration.
+// Validate bounds the duration, and requires that the request either creates or narrows a hold.
 func (r *HoldObjectsRequest) Validate(ops.Limits) error {
 	if r.KeepMs < 0 || r.KeepMs > longestHold.Milliseconds() {
 		return ops.Errorf(ops.InvalidRequest, "keep_ms: must be between 0 and ten years")
+	}
+	if (r.HeldFrom != 0) != (r.HeldUntil != 0) || (r.HeldUntil != 0 && r.KeepMs != 0) {
+		return ops.Errorf(ops.InvalidRequest, "held_from: set either keep_ms, or held_from and held_until")
 	}
 	return nil
 }
@@ -72,10 +81,13 @@ func (r *ReleaseObjectsRequest) Validate(ops.Limits) error {
 }
 
 // holdObjects creates a hold, and returns until when a backup that is taken now stays complete. With a KeepMs of 0 it only returns that
-// time.
+// time, unless the request identifies a hold to narrow.
 func holdObjects(ctx context.Context, e *Embedded, r *HoldObjectsRequest) (*HoldObjectsResponse, error) {
 	if e.node.LeaderID() != e.id {
 		return nil, raftnode.ErrNotLeader
+	}
+	if r.HeldUntil != 0 {
+		return narrowHold(ctx, e, store.Hold{From: r.HeldFrom, Until: r.HeldUntil})
 	}
 	var hooks DeletionHooks
 	if w := e.workers.Load(); w != nil {
@@ -83,7 +95,10 @@ func holdObjects(ctx context.Context, e *Embedded, r *HoldObjectsRequest) (*Hold
 	}
 	now := e.nowMs()
 	lineage := e.lineage()
-	response := &HoldObjectsResponse{}
+	response := &HoldObjectsResponse{CanNarrow: e.FeatureLevel() >= store.NarrowHoldLevel}
+	if !deletedByAnother(lineage) {
+		response.DefaultKeepMs = min(defaultHold, cmp.Or(hooks.LongestHold, defaultHold)).Milliseconds()
+	}
 	if hooks.Grace != nil && !deletedByAnother(lineage) {
 		response.CompleteUntil = now + hooks.Grace().Milliseconds()
 	}
@@ -102,6 +117,18 @@ func holdObjects(ctx context.Context, e *Embedded, r *HoldObjectsRequest) (*Hold
 			"keep_ms: the cluster has too many holds: keep fewer backups, or run cpnode files release")
 	}
 	return response, err
+}
+
+// narrowHold limits a hold to the files that exist now. The hold's backup was taken earlier, and so refers to no later file.
+func narrowHold(ctx context.Context, e *Embedded, hold store.Hold) (*HoldObjectsResponse, error) {
+	if e.FeatureLevel() < store.NarrowHoldLevel {
+		return nil, ops.Errorf(ops.UnsupportedFeatureLevel, "held_from: needs feature level %d", store.NarrowHoldLevel)
+	}
+	updated, err := e.updateHolds(ctx, ops.UpdateHolds{NowMs: e.nowMs(), Narrow: hold})
+	if !updated.Narrowed {
+		return &HoldObjectsResponse{}, err
+	}
+	return &HoldObjectsResponse{HeldFrom: hold.From, HeldUntil: hold.Until, CompleteUntil: hold.Until}, err
 }
 
 // deletedByAnother reports whether another cluster owns the object store's prefix, or may own it. That cluster deletes objects without
@@ -175,7 +202,5 @@ func (r *unheldFiles) Query(tx *store.ReadTx, limits ops.Limits) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	request := r.GetFilesToDeleteRequest
-	request.MarkedBefore = holds.Limit(request.MarkedBefore, r.nowMs)
-	return request.Query(tx, limits)
+	return r.QueryUnheld(tx, limits, holds, r.nowMs)
 }

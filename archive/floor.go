@@ -63,7 +63,12 @@ func (a *Archiver) lastMark(ctx context.Context, before int64) (index uint64, er
 		if err != nil {
 			return err
 		}
-		return tx.DeletingFiles(before, func(f *store.File) bool {
+		// The files that backups hold are skipped. Otherwise they could use up maxDueFiles, and the floor would never pass later files.
+		holds, err := tx.Holds()
+		if err != nil {
+			return err
+		}
+		return tx.UnheldFiles(holds, a.node.Now().UnixMilli(), before, func(f *store.File) bool {
 			index, files = max(index, f.MarkedAtIndex, 1), files+1 // a mark from before the claim has no index
 			return files < maxDueFiles
 		})

@@ -72,3 +72,6 @@ func (r rules) explainsTableGaps() bool { return r >= 12 }
 
 // retiresFencedEpochs reports whether the broker of a node gets a new epoch when it is fenced.
 func (r rules) retiresFencedEpochs() bool { return r >= FastFencingLevel }
+
+// narrowsHolds reports whether a hold can be limited to the files of its backup.
+func (r rules) narrowsHolds() bool { return r >= store.NarrowHoldLevel }

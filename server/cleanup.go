@@ -89,10 +89,9 @@ func (c *cleanup) keepDeletable(ctx context.Context, files []ops.FileInfo) ([]op
 	deletable := map[string]bool{}
 	err := c.server.viewState(ctx, func(tx *store.ReadTx) error {
 		holds, err := tx.Holds()
-		before = holds.Limit(before, now.UnixMilli())
 		for i := 0; i < len(files) && err == nil; i++ {
 			key := files[i].ObjectKey
-			deletable[key], err = ops.MayDelete(tx, key, before)
+			deletable[key], err = ops.MayDelete(tx, key, before, holds, now.UnixMilli())
 		}
 		return err
 	})

@@ -61,6 +61,45 @@ func TestAHoldKeepsObjectsUntilItIsReleased(t *testing.T) {
 	})
 }
 
+func TestANarrowedHoldKeepsOnlyTheObjectsOfItsBackup(t *testing.T) {
+	testbed.Run(t, func(t *testbed.Bed) {
+		n := startDamagedNode(t, 0)
+		n.config.Node.ClockSettle, n.config.ArchiveWindow, n.config.FileCleaner.Interval = 0, time.Minute, 10*time.Second
+		n.restart()
+		exists := func(key string) bool {
+			_, err := n.cluster.Place.Objects.Stat(t.Context(), key)
+			return err == nil
+		}
+		write := func(value string) (key string) {
+			produce(t, n.Server, value)
+			return n.keyOf(value)
+		}
+		first := write("before the hold")
+		hold, err := n.Plane().HoldObjects(t.Context(), &api.HoldObjectsRequest{KeepMs: (10 * time.Minute).Milliseconds()})
+		require.NoError(t, err)
+		require.True(t, hold.CanNarrow)
+		require.Equal(t, (7 * 24 * time.Hour).Milliseconds(), hold.DefaultKeepMs)
+		second := write("before the backup")
+		narrow := &api.HoldObjectsRequest{HeldFrom: hold.HeldFrom, HeldUntil: hold.HeldUntil}
+		_, err = n.Plane().HoldObjects(t.Context(), narrow)
+		require.NoError(t, err)
+		later := write("after the backup")
+		repeated, err := n.Plane().HoldObjects(t.Context(), narrow)
+		require.NoError(t, err)
+		require.Equal(t, hold.HeldUntil, repeated.HeldUntil)
+		n.deleteRecords()
+		n.restart()
+
+		time.Sleep(5 * time.Minute)
+		require.Equal(t, []bool{true, true, false}, []bool{exists(first), exists(second), exists(later)})
+		time.Sleep(6 * time.Minute)
+		require.False(t, exists(first) || exists(second))
+		ended, err := n.Plane().HoldObjects(t.Context(), narrow)
+		require.NoError(t, err)
+		require.Zero(t, ended.HeldUntil)
+	})
+}
+
 func TestAHoldBeyondTheErasureBoundIsRejected(t *testing.T) {
 	testbed.Run(t, func(t *testbed.Bed) {
 		c := t.NodeConfig()
@@ -68,8 +107,9 @@ func TestAHoldBeyondTheErasureBoundIsRejected(t *testing.T) {
 		s := t.StartReadyNode(c)
 		_, err := s.Plane().HoldObjects(t.Context(), &api.HoldObjectsRequest{KeepMs: (10 * time.Hour).Milliseconds()})
 		require.ErrorContains(t, err, "reclaim.max.dead.age.ms allows at most 9h")
-		_, err = s.Plane().HoldObjects(t.Context(), &api.HoldObjectsRequest{KeepMs: (9 * time.Hour).Milliseconds()})
+		hold, err := s.Plane().HoldObjects(t.Context(), &api.HoldObjectsRequest{KeepMs: (9 * time.Hour).Milliseconds()})
 		require.NoError(t, err)
+		require.Equal(t, 9*time.Hour, (time.Duration(hold.DefaultKeepMs) * time.Millisecond).Truncate(time.Hour))
 		released, err := s.Plane().ReleaseObjects(t.Context(), &api.ReleaseObjectsRequest{All: true})
 		require.NoError(t, err)
 		require.EqualValues(t, 1, released.Released)

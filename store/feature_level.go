@@ -8,4 +8,6 @@ const (
 	largeChunkLevel = 7
 	// usageLevel is the first feature level at which the state tracks the live bytes of each file.
 	usageLevel = 8
+	// NarrowHoldLevel is the first feature level at which a hold can be limited to the files of its backup.
+	NarrowHoldLevel = 13
 )

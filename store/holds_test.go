@@ -21,6 +21,6 @@ func TestHoldsEndOneAfterTheOther(t *testing.T) {
 	}
 	require.EqualValues(t, 50, daily.Limit(50, 250))
 	for mark, want := range map[int64]int64{99: 0, 100: 300, 199: 300, 200: 400} {
-		require.Equal(t, want, daily.Until(mark), "marked at %d", mark)
+		require.Equal(t, want, daily.Until(&File{MarkedForDeletionAt: mark}), "marked at %d", mark)
 	}
 }

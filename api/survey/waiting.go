@@ -121,19 +121,24 @@ func (item *WaitingItem) addUnpruned(tx *store.ReadTx, t *store.Topic, k store.L
 }
 
 // scanDeletingFiles fills the backlog of objects that await deletion. It reads only the oldest MaxRows, because the state
-// keeps them in that order, and has their total count.
+// keeps them in that order, and has their total count. Files that a backup holds come last, so that they do not hide late files.
 func (sc *scan) scanDeletingFiles() error {
 	return sc.read(func(tx *store.ReadTx) error {
 		holds, err := tx.Holds()
 		if err != nil {
 			return err
 		}
-		err = tx.DeletingFiles(math.MaxInt64, func(f *store.File) bool {
+		now := sc.now()
+		add := func(f *store.File) bool {
 			item := WaitingItem{Name: fmt.Sprint("file ", f.ID), Bytes: f.Size, Since: f.MarkedForDeletionAt}
-			from := max(item.Since, holds.Until(item.Since)-sc.schedule.Clean.Grace.Milliseconds()) // kept for a backup: not late
-			sc.clean.add(sc.schedule.Clean.withDueTime(item, from, sc.now()))
+			from := max(item.Since, holds.Until(f)-sc.schedule.Clean.Grace.Milliseconds()) // kept for a backup: not late
+			sc.clean.add(sc.schedule.Clean.withDueTime(item, from, now))
 			return sc.clean.Count < MaxRows
-		})
+		}
+		err = tx.UnheldFiles(holds, now, math.MaxInt64, add)
+		if err == nil && sc.clean.Count < MaxRows {
+			err = tx.DeletingFiles(math.MaxInt64, func(f *store.File) bool { return holds.Until(f) <= now || add(f) })
+		}
 		sc.clean.Count = tx.Meta().Totals.FilesDeleting
 		return err
 	})

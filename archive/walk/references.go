@@ -42,7 +42,7 @@ func (r *References) All(tx *store.ReadTx, now time.Time, c Collector) error {
 	err = r.eachNewFile(tx, func(f *store.File) error {
 		// A file marked for deletion is needed only while protected by a hold, which keeps a backup's objects until a given time.
 		isHeld := f.State == store.FileDeleting
-		if isHeld && holds.Until(f.MarkedForDeletionAt) <= now.UnixMilli() {
+		if isHeld && holds.Until(f) <= now.UnixMilli() {
 			return nil
 		}
 		return c.AddObject(Need{Key: f.ObjectKey, Size: f.Size, FileID: f.ID, IsHeld: isHeld})

@@ -89,13 +89,18 @@ func TestBackupKeepsItsObjects(t *testing.T) {
 	t.Parallel()
 	n := startDev(t, filepath.Join(t.TempDir(), "data"))
 	endpoint, dir := "--endpoints="+n.URL(), t.TempDir()
-	plain := cpnode(t, "backup", filepath.Join(dir, "plain"), endpoint)
-	require.Regexp(t, `^complete .*until .*--keep 2d holds them`, plain.stderr)
+	unheld := cpnode(t, "backup", filepath.Join(dir, "unheld"), "--keep=0", endpoint)
+	require.Contains(t, unheld.stderr, "the backup has no hold")
 
-	var made backupOutput
-	earliest := time.Now().Add(48 * time.Hour).UnixMilli()
-	require.NoError(t, json.Unmarshal([]byte(mustRun(t, "backup", filepath.Join(dir, "kept"), "--keep=2d", endpoint, "-o=json")), &made))
-	require.GreaterOrEqual(t, made.CompleteUntil, earliest)
+	for days, flags := range map[time.Duration][]string{7: nil, 2: {"--keep=2d"}} {
+		earliest := time.Now().Add(days * 24 * time.Hour).UnixMilli()
+		r := cpnode(t, append([]string{"backup", filepath.Join(dir, "kept"), "--yes", endpoint, "-o=json"}, flags...)...)
+		var made backupOutput
+		require.NoError(t, json.Unmarshal([]byte(r.stdout), &made), r.stderr)
+		require.GreaterOrEqual(t, made.CompleteUntil, earliest)
+		require.LessOrEqual(t, made.CompleteUntil, time.Now().Add(days*24*time.Hour).UnixMilli())
+		require.Regexp(t, `^complete until .*: the cluster keeps the backup's objects`, r.stderr)
+	}
 
 	require.Equal(t, exitFailed, cpnode(t, "backup", filepath.Join(dir, "missing", "file"), "--keep=2d", endpoint).code)
 	for _, bad := range [][]string{{"--keep=2"}, {"--keep="}, {"--keep=2d", "--stale"}} {
@@ -103,7 +108,7 @@ func TestBackupKeepsItsObjects(t *testing.T) {
 		require.Equal(t, exitUsage, r.code, bad)
 		require.Contains(t, r.stderr, "--keep: ")
 	}
-	require.Equal(t, "released 1 hold\n", mustRun(t, "files", "release", "--yes", endpoint), "a failed backup leaves none")
+	require.Equal(t, "released 2 holds\n", mustRun(t, "files", "release", "--yes", endpoint), "a failed backup leaves none")
 }
 
 // restored makes a node of a backup, which serves what the backup holds.

@@ -30,6 +30,9 @@ func beginLineage(s *store.Store, lineage *store.Lineage, origin store.RestoreOr
 		if err := setLineage(tx, lineage, origin); err != nil {
 			return err
 		}
+		if err := tx.NarrowHolds(); err != nil {
+			return err
+		}
 		return fenceNodeBrokers(tx)
 	})
 	if err != nil {

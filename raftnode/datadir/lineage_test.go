@@ -63,6 +63,19 @@ func TestRestoreRaisesAnOldStateToTheServedLevel(t *testing.T) {
 	}
 }
 
+func TestRestoreNarrowsTheHoldThatABackupContains(t *testing.T) {
+	for level, nextFileID := range map[uint64]uint64{ops.PreviousFeatureLevel: 0, ops.FeatureLevel: 1} {
+		s := formerState(t, level, 1, 0)
+		require.NoError(t, s.Update(func(tx *store.WriteTx) error { return tx.SetHolds(store.Holds{{From: 1, Until: 2}}) }))
+		mustBeginLineage(t, s, store.RestoreOrigin{Backup: true})
+		require.NoError(t, s.View(func(tx *store.ReadTx) error {
+			holds, err := tx.Holds()
+			require.Equal(t, store.Holds{{From: 1, Until: 2, NextFileID: nextFileID}}, holds)
+			return err
+		}))
+	}
+}
+
 func TestLineageReachesEveryPartitionAndGroup(t *testing.T) {
 	const rows = rowsPerStep + 1
 	s, began := formerState(t, ops.FeatureLevel, rows, 0), time.Now().UnixMilli()

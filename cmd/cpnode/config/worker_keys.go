@@ -17,8 +17,8 @@ var workerKeys = []Key{
 			"a cycle that reached its limit, the leader waits a tenth of this interval."},
 	{"file.cleaner.retention.period.ms", false, gracePeriod,
 		"Grace period between the removal of an object's last batch and the deletion of the object. Consumers may still be " +
-			"reading the object, and a backup stays complete for this long. With an archive, this period is also the window for " +
-			"point-in-time restore. While the cluster has no archive, the default is one minute."},
+			"reading the object, and a backup without a hold stays complete for this long. With an archive, this period is also the " +
+			"window for point-in-time restore. While the cluster has no archive, the default is one minute."},
 	{"file.cleaner.max.files.per.cycle", false, func(c *Config) value { return count(&c.FileCleaner.MaxFilesPerCycle, 0, unbounded) },
 		"Maximum objects deleted per cycle; 0 means no limit."},
 	{"archive.enable", false, func(c *Config) value { return boolean(&c.Archive.Enable) },

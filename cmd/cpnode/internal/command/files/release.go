@@ -15,13 +15,13 @@ func filesReleaseCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "release",
 		Short: "Release all backup holds, so that the held objects can be deleted",
-		Long: `cpnode backup --keep places a hold, which pauses the deletion of objects. This
-command releases all holds immediately. The backups can then lose records.`,
+		Long: `cpnode backup places a hold, which prevents the deletion of the backup's objects.
+This command releases all holds immediately. The backups can then lose records.`,
 		Example: "  cpnode files release --endpoints http://10.0.0.1:7480",
 	}
 	yes := guard.AddYesFlag(c)
 	return connection.Command(c, func(ctx context.Context, s *connection.Session, _ []string) error {
-		if err := guard.Confirm(s.Cmd, *yes, "End all holds? Backups that were made with --keep can then lose records."); err != nil {
+		if err := guard.Confirm(s.Cmd, *yes, "End all holds? Backups can then lose records."); err != nil {
 			return err
 		}
 		response, err := s.ReleaseObjects(ctx, &api.ReleaseObjectsRequest{All: true})

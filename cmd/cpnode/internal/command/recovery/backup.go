@@ -31,16 +31,16 @@ whatever state that node has. The backup is verified and synced before it is ren
 to FILE; - writes to standard output. cpnode check FILE verifies a backup, and cpnode
 restore creates a new cluster from it.
 
-A backup contains no objects, and merging soon deletes the objects that the backup
-refers to. The command reports how long the backup stays complete. --keep pauses the
-deletion of objects for the given time, so the store retains up to four times the data
-written during that time.`,
+A backup contains no objects. The cluster holds the objects that the backup refers
+to for seven days, or for the time given by --keep, and the command prints until when.
+An erasure bound that you have set can shorten the default. A backup with --stale or
+--keep 0 has no hold, and merging soon deletes its objects.`,
 		Example: `  cpnode backup state.cpnode
-  cpnode backup state-$(date +%F).cpnode --keep 2d --endpoints http://10.0.0.2:7480`,
+  cpnode backup state-$(date +%F).cpnode --keep 30d --endpoints http://10.0.0.2:7480`,
 	}
 	yes := c.Flags().BoolP("yes", "y", false, "overwrite FILE without confirmation if it exists")
 	stale := c.Flags().Bool("stale", false, "back up the node's local state, which may be stale; works without a leader")
-	keepText := c.Flags().String("keep", "", "keep the objects that the backup refers to for this long, such as 2d")
+	keepText := c.Flags().String("keep", "", "how long to hold the backup's objects, such as 30d; 0 for no hold (default 7d)")
 	return connection.Command(c, func(ctx context.Context, s *connection.Session, args []string) error {
 		keep, err := parseKeep(s.Cmd, *keepText, *stale)
 		if err != nil {
@@ -100,13 +100,14 @@ func writeBackup(ctx context.Context, s *connection.Session, path string, index 
 		releaseFailed(ctx, s, hold)
 		return err
 	}
+	hold, isNarrowed := narrowHold(ctx, s, hold)
 	if path != "-" {
 		made.CompleteUntil = hold.CompleteUntil
 		err = s.Flags.Output.Print(s.Cmd, made, func(p *output.Printer) {
 			p.Linef("%s: %s, everything up to index %d (term %d)", made.File, output.Size(made.Bytes), made.Index, made.Term)
 		})
 	}
-	fmt.Fprintln(s.Cmd.ErrOrStderr(), describeCompleteness(hold))
+	fmt.Fprintln(s.Cmd.ErrOrStderr(), describeCompleteness(hold, isNarrowed))
 	return err
 }
 

@@ -9,8 +9,6 @@ import (
 	"github.com/cpnode/cpnode/cmd/cpnode/config"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/output"
 	"github.com/cpnode/cpnode/cmd/cpnode/restore"
-	"github.com/cpnode/cpnode/purger"
-	"github.com/cpnode/cpnode/server"
 )
 
 // namesObjectStore says whether the command line does, and not the environment alone.
@@ -42,9 +40,8 @@ func printMissingObjects(p *output.Printer, o restore.Objects) {
 }
 
 func printBackupAge(p *output.Printer, lastWriteAt int64) {
-	p.Linef(`A backup stays complete for file.cleaner.retention.period.ms (default: %s, or %s with an archive); the
-last write in this backup is %s old. Use restore --from-bucket. For future backups, set backup --keep to
-more than the time between two backups plus the time until a restore: 2d for daily backups.`,
-		purger.DefaultFileCleanerConfig().Retention, server.DefaultArchiveWindow,
+	p.Linef(`A backup stays complete until its hold ends, after seven days by default; the last write in this backup
+is %s old. Use restore --from-bucket. For future backups, set backup --keep to more than the time
+between two backups plus the time until a restore.`,
 		max(0, time.Since(time.UnixMilli(lastWriteAt))).Round(time.Second))
 }

@@ -216,7 +216,7 @@ func (e *erasure) printOutcome(p *output.Printer, found string) {
 		p.Linef("a backup holds files until %s, which delays the deletion; `%s files release` ends the holds",
 			output.Time(e.result.HeldUntil), cli.Program)
 	}
-	p.Line("a hold from `backup --keep`, a failing archive or object store, unstable clocks, and table corruption can delay the deletion")
+	p.Line("a backup's hold, a failing archive or object store, unstable clocks, and table corruption can delay the deletion")
 	e.printOtherCopies(p)
 	e.printResumption(p)
 }

@@ -33,6 +33,7 @@ type mixedLoad struct {
 	drills          []*drills
 	mirror          *mirror   // nil unless the seed has one
 	publishing      *glueLoad // likewise
+	backups         *backups  // likewise
 	// hasLostTableFile means that the clients have deleted one on purpose.
 	hasLostTableFile atomic.Bool
 }
@@ -55,6 +56,9 @@ func (l *mixedLoad) start(ctx context.Context) {
 		l.publishing = l.startGlue(ctx)
 	}
 	l.clients.Start(ctx, l.site())
+	if l.scenario.Mix.Has(mix.Backups) {
+		l.backups = l.startBackups(ctx)
+	}
 }
 
 func (l *mixedLoad) site() mix.Site {
@@ -88,6 +92,9 @@ func (l *mixedLoad) finish(ctx context.Context) {
 		return
 	}
 	l.checkObjects(ctx, l.bucket.WasDeleted)
+	if l.backups != nil {
+		l.backups.finish(ctx)
+	}
 	if l.publishing != nil {
 		l.publishing.checker.awaitConvergence(ctx)
 		l.publishing.drill(ctx)
@@ -128,6 +135,9 @@ func (l *mixedLoad) abandon() {
 	}
 	l.stopDrills()
 	l.stopGlue()
+	if l.backups != nil {
+		l.backups.stop()
+	}
 	if l.mirror != nil {
 		l.mirror.stop()
 	}

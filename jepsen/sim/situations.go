@@ -24,6 +24,9 @@ const (
 	fencedFalsely   = "a running broker notices that it is fenced"
 )
 
+// The situation of backups.
+const deletedDuringHold = "an object that is newer than a backup is deleted during the backup's hold"
+
 // The situations of corruption and repair.
 const (
 	repairedByLeader     = "the leader repairs an object while the scrub is on"
@@ -98,7 +101,7 @@ func Situations() []string {
 		repairedByLeader, repairedOnRead, repairedByNextLeader, repairOvertaken, inaccessibleListed, storeFaultIgnored, unreadableGivenUp,
 		leadershipHandedOver, stoppedWithoutBucket, stoppedWithoutPlane,
 		renamedInGlue, erasureAwaitsGlue, drilledBesideGlue, glueTakenOver,
-		moveRejected, moveBehindInline, moveOvertaken, fencedFalsely,
+		moveRejected, moveBehindInline, moveOvertaken, fencedFalsely, deletedDuringHold,
 	}
 	for _, symptom := range symptomsOfCorruption {
 		all = append(all, repairedSymptom(symptom))

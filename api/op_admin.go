@@ -34,7 +34,9 @@ type ClusterStatusResponse struct {
 	OlderBrokers       []OlderBroker          `json:"older_brokers,omitzero" doc:"Stateless brokers whose release is older than the leader's."`
 	StrandedObjects    []StrandedObjects      `json:"stranded_objects,omitzero" doc:"Objects with records that are only in another object store."`
 
-	ErasureBoundMs int64 `json:"erasure_bound_ms,omitzero" doc:"The responding node's reclaim.max.dead.age.ms."`
+	ErasureBoundMs int64 `json:"erasure_bound_ms,omitzero" doc:"The erasure bound, with any extension by a hold or window."`
+	// IsDefaultErasureBound is false if there is no bound.
+	IsDefaultErasureBound bool `json:"is_default_erasure_bound,omitzero" doc:"reclaim.max.dead.age.ms is not set."`
 
 	Scrub ScrubStatus `json:"scrub,omitzero" doc:"Absent unless the leader has scrub.period.ms."`
 

@@ -19,19 +19,48 @@ type DeletionHooks struct {
 	LongestHold time.Duration
 	// ErasureBound is that bound; 0 means that there is none.
 	ErasureBound time.Duration
+	// IsDefaultBound means that a hold beyond LongestHold extends the bound, and is not rejected.
+	IsDefaultBound bool
 }
 
-func (e *Embedded) erasureBoundMs() int64 {
-	if w := e.workers.Load(); w != nil {
-		return w.Deletion.ErasureBound.Milliseconds()
+// holdLimit returns the longest hold that is accepted, or 0 if there is no limit.
+func (h *DeletionHooks) holdLimit() time.Duration {
+	if h.IsDefaultBound {
+		return 0
 	}
-	return 0
+	return h.LongestHold
+}
+
+// reportErasureBound sets the erasure bound in a status. The bound allows LongestHold for the deletion of an emptied object, so a longer
+// grace period or active hold extends the bound by the difference.
+func (e *Embedded) reportErasureBound(ctx context.Context, status *ClusterStatusResponse) {
+	w := e.workers.Load()
+	if w == nil || w.Deletion.ErasureBound == 0 {
+		return
+	}
+	hooks := w.Deletion
+	var keptMs int64
+	if hooks.Grace != nil {
+		keptMs = hooks.Grace().Milliseconds()
+	}
+	// A status must be available even if the state cannot be read.
+	_, _ = e.node.View(ctx, raftnode.ReadOptions{Level: raftnode.Stale}, func(tx *store.ReadTx) error {
+		holds, err := tx.Holds()
+		for _, h := range holds {
+			if h.Until > e.nowMs() {
+				keptMs = max(keptMs, h.Until-h.From)
+			}
+		}
+		return err
+	})
+	status.ErasureBoundMs = hooks.ErasureBound.Milliseconds() + max(keptMs-hooks.LongestHold.Milliseconds(), 0)
+	status.IsDefaultErasureBound = hooks.IsDefaultBound
 }
 
 // HoldObjectsRequest keeps the objects that the state refers to, for a backup that is taken afterwards. Until the hold
 // ends, get-files-to-delete lists no file that is marked after it began. After the backup, repeat the request with only
 // `held_from` and `held_until`, which narrows the hold to the files that exist by then. A hold is rejected if it would break
-// `reclaim.max.dead.age.ms`.
+// an explicit `reclaim.max.dead.age.ms`.
 type HoldObjectsRequest struct {
 	KeepMs    int64 `json:"keep_ms" default:"0" min:"0" doc:"How long to hold the objects, up to ten years. 0 creates no hold."`
 	HeldFrom  int64 `json:"held_from,omitzero" default:"0" min:"0" doc:"Of a hold to narrow. Needs feature level 13."`
@@ -97,7 +126,7 @@ func holdObjects(ctx context.Context, e *Embedded, r *HoldObjectsRequest) (*Hold
 	lineage := e.lineage()
 	response := &HoldObjectsResponse{CanNarrow: e.FeatureLevel() >= store.NarrowHoldLevel}
 	if !deletedByAnother(lineage) {
-		response.DefaultKeepMs = min(defaultHold, cmp.Or(hooks.LongestHold, defaultHold)).Milliseconds()
+		response.DefaultKeepMs = min(defaultHold, cmp.Or(hooks.holdLimit(), defaultHold)).Milliseconds()
 	}
 	if hooks.Grace != nil && !deletedByAnother(lineage) {
 		response.CompleteUntil = now + hooks.Grace().Milliseconds()
@@ -105,7 +134,7 @@ func holdObjects(ctx context.Context, e *Embedded, r *HoldObjectsRequest) (*Hold
 	if r.KeepMs == 0 {
 		return response, nil
 	}
-	if err := checkHold(r.KeepMs, hooks.LongestHold, lineage); err != nil {
+	if err := checkHold(r.KeepMs, hooks.holdLimit(), lineage); err != nil {
 		return nil, err
 	}
 	response.HeldFrom = now

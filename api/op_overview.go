@@ -109,7 +109,7 @@ func clusterHealth(
 	ctx, cancel := context.WithTimeout(ctx, leaderStatusTimeout)
 	defer cancel()
 	status, leaderErr := e.ClusterStatus(ctx, &ClusterStatusRequest{})
-	own, info, err := e.localStatus(read)
+	own, info, err := e.localStatus(ctx, read)
 	if err != nil {
 		return nil, raftnode.ReadInfo{}, err
 	}

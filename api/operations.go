@@ -934,7 +934,7 @@ func (o Operations) GetOverview(ctx context.Context, r *GetOverviewRequest, opts
 // HoldObjects keeps the objects that the state refers to, for a backup that is taken afterwards. Until the hold
 // ends, get-files-to-delete lists no file that is marked after it began. After the backup, repeat the request with only
 // `held_from` and `held_until`, which narrows the hold to the files that exist by then. A hold is rejected if it would break
-// `reclaim.max.dead.age.ms`.
+// an explicit `reclaim.max.dead.age.ms`.
 func (o Operations) HoldObjects(ctx context.Context, r *HoldObjectsRequest, opts ...Option) (*HoldObjectsResponse, error) {
 	return do[HoldObjectsResponse](ctx, o.by, "hold-objects", r, opts)
 }

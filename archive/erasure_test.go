@@ -61,7 +61,7 @@ func TestSegmentThatArrivesBelowTheFloorIsDeleted(t *testing.T) {
 	})
 }
 
-func erasureBound(c *server.Config) { c.Merge.MaxDeadAge = 24 * time.Hour }
+func noErasureBound(c *server.Config) { c.Merge.MaxDeadAge = 0 }
 
 // oldBucket is a store whose objects are all old enough to be orphans.
 func oldBucket() *view {
@@ -90,19 +90,19 @@ func TestOnlyAClusterThatOwnsItsObjectsDeletesOrphans(t *testing.T) {
 		deletes bool
 	}{
 		"owner":     {func(_ *testing.T, owner *node) *node { return owner }, true},
-		"abandoned": {func(_ *testing.T, owner *node) *node { return abandon(owner) }, false},
-		"abandoned, with an erasure bound": {func(t *testing.T, _ *node) *node {
-			return abandon(startOwner(t, oldBucket(), erasureBound))
-		}, true},
+		"abandoned": {func(_ *testing.T, owner *node) *node { return abandon(owner) }, true},
+		"abandoned, without an erasure bound": {func(t *testing.T, _ *node) *node {
+			return abandon(startOwner(t, oldBucket(), noErasureBound))
+		}, false},
+		"without an archive or an erasure bound": {func(t *testing.T, _ *node) *node {
+			c := configOf(t, oldBucket())
+			c.Archive.Enable = false
+			noErasureBound(&c)
+			return start(t, c)
+		}, false},
 		"without an archive": {func(t *testing.T, _ *node) *node {
 			c := configOf(t, oldBucket())
 			c.Archive.Enable = false
-			return start(t, c)
-		}, false},
-		"without an archive, with an erasure bound": {func(t *testing.T, _ *node) *node {
-			c := configOf(t, oldBucket())
-			c.Archive.Enable = false
-			erasureBound(&c)
 			return start(t, c)
 		}, true},
 		"short fences": {func(t *testing.T, _ *node) *node {
@@ -115,7 +115,7 @@ func TestOnlyAClusterThatOwnsItsObjectsDeletesOrphans(t *testing.T) {
 			return owner
 		}, false},
 		"abandoned and ended": {func(t *testing.T, _ *node) *node {
-			owner := startOwner(t, oldBucket(), erasureBound)
+			owner := startOwner(t, oldBucket())
 			require.NoError(t, start(t, restoreFile(t, abandon(owner))).claim())
 			return owner
 		}, false},

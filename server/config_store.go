@@ -56,7 +56,7 @@ func (c *Config) ValidateObjectStore() error {
 	return cmp.Or(c.validateDeadAge(), c.validateStoreName())
 }
 
-// validateDeadAge leaves a quarter of the bound for an emptied object to be deleted.
+// validateDeadAge leaves a quarter of the bound for an emptied object to be deleted. It accepts any window under the default bound.
 func (c *Config) validateDeadAge() error {
 	grace := c.FileCleaner.Retention
 	if c.Archive.Enable {

@@ -16,9 +16,22 @@ import (
 // minErasureStep keeps a tiny bound from causing busy loops.
 const minErasureStep = 100 * time.Millisecond
 
-// paceErasure shortens intervals, so that every copy of a record is gone within Merge.MaxDeadAge of its deletion. The merger
+// erasureBound returns the time within which every copy of a deleted record must be gone, or 0 if there is no limit. The default applies
+// only to a node with an object store, because otherwise another system stores and deletes the records.
+func (c *Config) erasureBound() time.Duration {
+	if !c.hasExplicitErasureBound() && !c.hasObjectStore() {
+		return 0
+	}
+	return c.Merge.DeadAgeBound()
+}
+
+// hasExplicitErasureBound reports whether the operator has set the bound. Such a bound is a promise, so settings and holds that would break
+// it are rejected or reported. They extend the default bound instead.
+func (c *Config) hasExplicitErasureBound() bool { return c.Merge.MaxDeadAge > 0 }
+
+// paceErasure shortens intervals, so that every copy of a record is gone within the erasure bound of its deletion. The merger
 // rewrites the committed objects. All other copies are removed by their age, counted from the write, which precedes any deletion.
-// Each fraction is the part of MaxDeadAge that a step may take. A base is a full copy of the state in the archive, the floor is the
+// Each fraction is the part of the bound that a step may take. A base is a full copy of the state in the archive, the floor is the
 // archive's oldest restorable index, and a round is one pass of the node's erasure:
 //
 //	state file   flushed 1/8, free pages overwritten 1/8
@@ -28,17 +41,21 @@ const minErasureStep = 100 * time.Millisecond
 //
 // The window is never shortened.
 func (c *Config) paceErasure() {
-	if c.Merge.MaxDeadAge <= 0 {
+	if c.erasureBound() == 0 {
 		return
 	}
-	eighth := max(c.Merge.MaxDeadAge/8, minErasureStep)
+	eighth := max(c.erasureBound()/8, minErasureStep)
 	c.Gather.MaxAge, c.Archive.Interval = min(c.Gather.MaxAge, eighth), min(c.Archive.Interval, eighth)
 	c.Node.EraseInterval = atMost(c.Node.EraseInterval, eighth)
 	c.Archive.MaxBaseAge = atMost(c.Archive.MaxBaseAge, 2*eighth)
 	c.Archive.ListInterval = min(cmp.Or(c.Archive.ListInterval, time.Hour), 2*eighth) // finds puts that timed out and still arrived
 	if c.OrphanScanner.Interval > 0 {
 		c.OrphanScanner.Interval = min(c.OrphanScanner.Interval, 2*eighth)
-		c.OrphanScanner.MaxObjectsPerCycle = 0 // pauses would make a scan of a large bucket outlast the bound
+	}
+	// Pauses would make a scan of a large bucket outlast a short bound. Within the default bound, the default pace covers ten million
+	// objects.
+	if c.hasExplicitErasureBound() {
+		c.OrphanScanner.MaxObjectsPerCycle = 0
 	}
 }
 
@@ -54,7 +71,7 @@ func (c *Config) fencesOrphans() bool {
 
 // erasureWarnings name the settings that leave copies beyond the bound.
 func (c *Config) erasureWarnings() (warnings []string) {
-	if c.Merge.MaxDeadAge <= 0 || !c.hasObjectStore() {
+	if !c.hasExplicitErasureBound() || !c.hasObjectStore() {
 		return nil
 	}
 	const uncovered = "reclaim.max.dead.age.ms: does not cover orphaned objects, "
@@ -69,8 +86,8 @@ func (c *Config) erasureWarnings() (warnings []string) {
 
 func (w *workerSet) newOrphanScanner() *purger.OrphanScanner {
 	c, age := &w.config, purger.OrphanAge
-	if c.Merge.MaxDeadAge > 0 {
-		age = min(age, c.Merge.MaxDeadAge/4)
+	if bound := c.erasureBound(); bound > 0 {
+		age = min(age, bound/4)
 	}
 	scanner := purger.NewOrphanScanner(c.OrphanScanner, w.plane, w.guarded, w.deps)
 	scanner.DeleteOwn(purger.OwnOrphans{Age: age, ClusterID: w.clusterID, MayDelete: w.mayDeleteOrphans})
@@ -104,7 +121,7 @@ func (s *Server) checkDecidesOnOrphans(ctx context.Context) error {
 		return errors.New("this restored cluster has not yet looked for the owner of its object store prefix")
 	case lineage.Claim > 0 && s.archiver == nil:
 		return errors.New("the leader is not configured with the cluster's durable object store")
-	case !archives && s.config.Merge.MaxDeadAge <= 0:
+	case !archives && s.config.erasureBound() == 0:
 		return errors.New("without an archive, nothing shows that this state is not an old copy")
 	case lineage.Archive == store.ArchiveAbandoned:
 		return s.checkNotEnded(ctx)

@@ -40,10 +40,10 @@ func (s *Server) newHighWater() *highwater.Keeper {
 	}
 }
 
-// startHighWater has the leader keep the mark up to date if reclaim.max.dead.age.ms is set. That key requires orphans to be deleted, and
+// startHighWater has the leader keep the mark up to date if there is an erasure bound. The bound requires orphans to be deleted, and
 // without an archive only the mark shows that this is safe.
 func (w *workerSet) startHighWater() {
-	if w.highWater == nil || w.config.Merge.MaxDeadAge <= 0 {
+	if w.highWater == nil || w.config.erasureBound() == 0 {
 		return
 	}
 	w.node.WhileLeading(w.keepHighWater)
@@ -108,8 +108,8 @@ func (s *Server) warnOfHighWater(err error) {
 }
 
 // checkNoCopy returns an error if two copies of the cluster have run, or if that cannot be checked. It precedes each deletion,
-// because what one copy has merged or expired, the other may still need. A verdict also counts if reclaim.max.dead.age.ms has since
-// been unset, or the archive enabled.
+// because what one copy has merged or expired, the other may still need. A verdict also counts if the erasure bound has since
+// been turned off, or the archive enabled.
 func (s *Server) checkNoCopy(ctx context.Context) error {
 	if s.highWater == nil {
 		return nil

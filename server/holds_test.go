@@ -64,7 +64,8 @@ func TestAHoldKeepsObjectsUntilItIsReleased(t *testing.T) {
 func TestANarrowedHoldKeepsOnlyTheObjectsOfItsBackup(t *testing.T) {
 	testbed.Run(t, func(t *testbed.Bed) {
 		n := startDamagedNode(t, 0)
-		n.config.Node.ClockSettle, n.config.ArchiveWindow, n.config.FileCleaner.Interval = 0, time.Minute, 10*time.Second
+		n.config.Node.ClockSettle, n.config.ArchiveWindow = 0, 0
+		n.config.FileCleaner.Retention, n.config.FileCleaner.Interval = time.Second, time.Second
 		n.restart()
 		exists := func(key string) bool {
 			_, err := n.cluster.Place.Objects.Stat(t.Context(), key)
@@ -75,7 +76,7 @@ func TestANarrowedHoldKeepsOnlyTheObjectsOfItsBackup(t *testing.T) {
 			return n.keyOf(value)
 		}
 		first := write("before the hold")
-		hold, err := n.Plane().HoldObjects(t.Context(), &api.HoldObjectsRequest{KeepMs: (10 * time.Minute).Milliseconds()})
+		hold, err := n.Plane().HoldObjects(t.Context(), &api.HoldObjectsRequest{KeepMs: time.Minute.Milliseconds()})
 		require.NoError(t, err)
 		require.True(t, hold.CanNarrow)
 		require.Equal(t, (7 * 24 * time.Hour).Milliseconds(), hold.DefaultKeepMs)
@@ -90,9 +91,9 @@ func TestANarrowedHoldKeepsOnlyTheObjectsOfItsBackup(t *testing.T) {
 		n.deleteRecords()
 		n.restart()
 
-		time.Sleep(5 * time.Minute)
+		time.Sleep(20 * time.Second)
 		require.Equal(t, []bool{true, true, false}, []bool{exists(first), exists(second), exists(later)})
-		time.Sleep(6 * time.Minute)
+		time.Sleep(time.Minute)
 		require.False(t, exists(first) || exists(second))
 		ended, err := n.Plane().HoldObjects(t.Context(), narrow)
 		require.NoError(t, err)
@@ -114,4 +115,25 @@ func TestAHoldBeyondTheErasureBoundIsRejected(t *testing.T) {
 		require.NoError(t, err)
 		require.EqualValues(t, 1, released.Released)
 	})
+}
+
+func TestALongHoldOrWindowExtendsTheDefaultErasureBound(t *testing.T) {
+	const day = 24 * time.Hour
+	for name, c := range map[string]struct{ window, hold, bound time.Duration }{
+		"the default hold": {time.Hour, 7 * day, 30 * day},
+		"a long hold":      {time.Hour, 90 * day, 112 * day},
+		"a long window":    {20 * day, 7 * day, 42 * day},
+	} {
+		t.Run(name, func(t *testing.T) {
+			testbed.Run(t, func(t *testbed.Bed) {
+				config := t.NodeConfig()
+				config.FileCleaner.Retention = c.window
+				n := &damagedNode{Bed: t, Server: t.StartReadyNode(config)}
+				_, err := n.Plane().HoldObjects(t.Context(), &api.HoldObjectsRequest{KeepMs: c.hold.Milliseconds()})
+				require.NoError(t, err)
+				require.Equal(t, c.bound, (time.Duration(n.status().ErasureBoundMs) * time.Millisecond).Truncate(day))
+				require.True(t, n.status().IsDefaultErasureBound)
+			})
+		})
+	}
 }

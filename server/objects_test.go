@@ -93,7 +93,7 @@ func TestIdleNodeOnlyReadsAndNoticesAFailingStore(t *testing.T) {
 		t.Eventually("the first probes", func() bool { return objects.count(objectstore.RequestDelete) == 2 })
 		gets := objects.count(objectstore.RequestGet)
 		t.Eventually("idle probes", func() bool { return objects.count(objectstore.RequestGet) > gets+5 })
-		require.Equal(t, 3, objects.count(objectstore.RequestPut), "the marker, one self-test, and one test of sharing")
+		require.Equal(t, 4, objects.count(objectstore.RequestPut), "the marker, the high-water mark, a self-test, and a test of sharing")
 
 		objects.deny(objectstore.RequestGet)
 		awaitFinding(t, s, "GET failed")

@@ -86,13 +86,14 @@ func explainTableRead(ctx context.Context, err error) error {
 
 // sweeperPlane returns the control plane for the table sweeper.
 func (w *workerSet) sweeperPlane() tables.Plane {
-	if w.config.Merge.MaxDeadAge <= 0 {
+	if !w.config.hasExplicitErasureBound() {
 		return w.plane
 	}
 	return &uncoveredTables{Plane: w.plane, logger: w.logger}
 }
 
-// uncoveredTables warns once that a cluster with an erasure bound has tables. Kafka's clients enable them without seeing a warning.
+// uncoveredTables warns once that a cluster with an explicit erasure bound has tables. Kafka's clients enable them without seeing a
+// warning.
 type uncoveredTables struct {
 	tables.Plane
 	logger *slog.Logger

@@ -76,7 +76,7 @@ func TableErasureWarnings(ctx context.Context, plane UserPlane, topic string, co
 		return nil
 	}
 	status, err := plane.ClusterStatus(ctx, &api.ClusterStatusRequest{}, api.Stale())
-	if err != nil || status.ErasureBoundMs == 0 {
+	if err != nil || status.ErasureBoundMs == 0 || status.IsDefaultErasureBound {
 		return nil
 	}
 	return []string{fmt.Sprintf("reclaim.max.dead.age.ms does not cover the table of topic %s, which keeps the rows of deleted records "+

@@ -151,7 +151,7 @@ func (r *reclaim) settledBefore(class store.DeadClass) int64 {
 
 // erasedBefore is the same for Config.MaxDeadAge, half of which is left for copying and deleting.
 func (r *reclaim) erasedBefore() int64 {
-	if age := r.merger.config.MaxDeadAge; age > 0 {
+	if age := r.merger.config.DeadAgeBound(); age > 0 {
 		return r.now.Add(-age / 2).UnixMilli()
 	}
 	return 0
@@ -201,7 +201,8 @@ func (r *reclaim) skipPolicyFor(f *ops.FileToReclaim) skipPolicy {
 	m := r.merger
 	last, waited := r.deferred[f.FileID]
 	resting := waited && r.now.Before(last.until) && !r.onRequest
-	if age := m.config.MaxDeadAge; age > 0 && !(resting && last.damaged) && r.now.UnixMilli()-f.DeadSince >= (age/8*5).Milliseconds() {
+	age := m.config.DeadAgeBound()
+	if age > 0 && !(resting && last.damaged) && r.now.UnixMilli()-f.DeadSince >= (age/8*5).Milliseconds() {
 		return skipPolicy{}
 	}
 	if resting || !waited || r.now.Before(last.until) {

@@ -55,10 +55,11 @@ var workerKeys = []Key{
 		"Cluster-wide limit on merge throughput; 0 means no limit. If the limit is below the produce rate, the state grows without bound."},
 	{"merge.max.object.bytes", false, func(c *Config) value { return bytes(&c.Merge.MaxObjectBytes, 1024, gib) },
 		"Maximum size of an object of merged batches, at least 4 MiB. Objects never exceed 128 MiB."},
-	{"reclaim.max.dead.age.ms", false, func(c *Config) value { return millis(&c.Merge.MaxDeadAge, 0, year) },
-		"Maximum time that deleted records stay in the bucket, the archive, the raft log and the state file; 0 means no limit. " +
-			"At least four times the sum of the deletion grace period, file.cleaner.interval.ms and merge.interval.ms. Use the same " +
-			"value on all nodes and brokers."},
+	{"reclaim.max.dead.age.ms", false, func(c *Config) value { return millis(&c.Merge.MaxDeadAge, -1, year) },
+		"Maximum time that deleted records stay in the bucket, the archive, the raft log and the state file. -1 means 30 days, " +
+			"which a longer restore window or backup hold extends; 0 means no limit. Any other value must be at least four times the " +
+			"sum of the deletion grace period, file.cleaner.interval.ms and merge.interval.ms. Use the same value on all nodes and " +
+			"brokers."},
 	{"compaction.enable", false, func(c *Config) value { return boolean(&c.Node.Settings.Compaction) },
 		"Whether topics with cleanup.policy=compact are compacted. If this key is false on the leader, no " +
 			"topic is marked for compaction and no compaction pass starts."},

@@ -2,6 +2,7 @@ package archive_test
 
 import (
 	"bytes"
+	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -17,6 +18,7 @@ import (
 	"github.com/cpnode/cpnode/archive"
 	"github.com/cpnode/cpnode/archive/walk"
 	"github.com/cpnode/cpnode/objectstore"
+	"github.com/cpnode/cpnode/server"
 	"github.com/cpnode/cpnode/test/framework/simtime"
 )
 
@@ -51,17 +53,98 @@ func TestAMirrorReplacesWhatIsDamagedInTheCopy(t *testing.T) {
 
 		m.target.spoil(t, m.target.keys(t, "bases/")[0], emptied)
 		m.write()
-		_, err := m.once()
-		require.ErrorContains(t, err, "until a corrupt part of the archive has left the window")
 		m.remove(m.target, key)
-		_, _ = m.once() // it fails in the same way, after its repairs
-		missing, got, err := m.missing(0)
-		require.NoError(t, err)
-		require.Empty(t, missing)
-		want, err := replay(t, archive.Source{Objects: m.source})
-		require.NoError(t, err)
-		require.Equal(t, want.Digest, got.Digest)
+		m.mustOnce()
+		m.requireCaughtUp()
 	})
+}
+
+func (m *mirrored) ranges() []archive.Range {
+	summaries, err := archive.Inspect(m.Context(), m.target)
+	require.NoError(m, err)
+	return summaries[0].Ranges
+}
+
+// spoilSegment mirrors three writes, and then corrupts the segment of the second write in the copy.
+func (m *mirrored) spoilSegment(change func([]byte) []byte, mirrorWrite func()) (key string) {
+	mirrorWrite()
+	mirrorWrite()
+	segments := m.target.keys(m, "/segments/")
+	mirrorWrite()
+	key = segments[len(segments)-1]
+	m.target.spoil(m, key, change)
+	return key
+}
+
+func TestAMirrorReplacesACorruptSegmentAtItsStart(t *testing.T) {
+	for name, change := range map[string]func([]byte) []byte{"flipped": flipped, "emptied": emptied} {
+		t.Run(name, func(t *testing.T) {
+			simtime.Run(t, func(t *testing.T) {
+				m := newMirrored(t)
+				m.spoilSegment(change, func() { m.write(); m.mustOnce() })
+				m.write()
+				m.write()
+				m.mustOnce()
+				m.requireCaughtUp()
+				require.Len(t, m.ranges(), 1)
+			})
+		})
+	}
+}
+
+func TestASweepReplacesACorruptSegment(t *testing.T) {
+	simtime.Run(t, func(t *testing.T) {
+		m := newMirrored(t)
+		c := m.config()
+		c.Window, c.Interval = time.Minute, 100*time.Millisecond
+		m.runWith(c)
+		m.spoilSegment(flipped, func() { m.awaitCopyOf(m.write()) })
+		time.Sleep(c.Window / 2)
+		m.requireCaughtUp()
+		require.Len(t, m.ranges(), 1)
+	})
+}
+
+func TestTheStatusOfACopyOmitsTheStatesOfASegmentThatCannotBeReplaced(t *testing.T) {
+	simtime.Run(t, func(t *testing.T) {
+		m := newMirrored(t)
+		key := m.spoilSegment(flipped, func() { m.write(); m.mustOnce() })
+		c := m.config()
+		c.Once = true
+		c.Source = &withoutSegment{Store: c.Source, key: key}
+		_, err := archive.Mirror(t.Context(), c)
+		require.NoError(t, err)
+		require.Len(t, m.ranges(), 2)
+		m.requireCaughtUp()
+	})
+}
+
+func TestASweepKeepsTheBaseBeforeACorruptBase(t *testing.T) {
+	simtime.Run(t, func(t *testing.T) {
+		m := newMirrored(t, func(c *server.Config) { c.Archive.BaseSegments = 2 })
+		for bases := 0; bases < 2; bases = len(m.target.keys(t, "complete-")) {
+			m.write()
+			m.mustOnce()
+		}
+		manifests := m.target.keys(t, "complete-")
+		m.target.spoil(t, manifests[len(manifests)-1], emptied)
+		m.wait(25 * time.Hour)
+		m.mustOnce()
+		m.requireCaughtUp()
+	})
+}
+
+// withoutSegment is a source in which the look-up of one segment finds nothing, as after the segment has left the source's window.
+type withoutSegment struct {
+	objectstore.Store
+	key string
+}
+
+func (s *withoutSegment) Stat(ctx context.Context, key string) (objectstore.Object, error) {
+	if key == s.key {
+		return objectstore.Object{}, objectstore.ErrNotFound
+	}
+	return s.Store.Stat(ctx, key)
 }
 
 func TestAnErrorOfAMirrorNamesItsStore(t *testing.T) {

@@ -3,8 +3,6 @@ package archive
 import (
 	"context"
 	"errors"
-	"fmt"
-	"io"
 	"slices"
 	"time"
 
@@ -12,7 +10,6 @@ import (
 
 	"github.com/cpnode/cpnode/archive/internal/layout"
 	"github.com/cpnode/cpnode/raftnode"
-	"github.com/cpnode/cpnode/store"
 )
 
 // A listing does not prove that an object is intact: a disk can corrupt data, and release 0.3.0 could leave a file empty. So after each
@@ -78,7 +75,7 @@ func (s *scrub) readBase(ctx context.Context, b layout.Bucket, at layout.Locatio
 	if !known[object] {
 		m, err := b.ReadManifest(ctx, at, s.base)
 		if err == nil {
-			err = b.ReadParts(ctx, at, s.base, discardStream)
+			err = b.ReadParts(ctx, at, s.base, layout.DiscardStream)
 		}
 		if layout.IsLost(err) {
 			s.baseCorruption = err
@@ -91,15 +88,6 @@ func (s *scrub) readBase(ctx context.Context, b layout.Bucket, at layout.Locatio
 	}
 	s.intact[object] = !s.needsMembers // not marked yet if members must be added, so that a failed attempt is repeated
 	return nil
-}
-
-// discardStream reads a base's stream to the end, which verifies the checksum of the compressed data. An empty stream is an error.
-func discardStream(stream io.Reader) error {
-	n, err := io.Copy(io.Discard, stream)
-	if err == nil && n == 0 {
-		return fmt.Errorf("%w: it is empty", store.ErrStream)
-	}
-	return err
 }
 
 // readSegments verifies the segments after the base, except the segments that known lists as verified by an earlier scrub. Missing and

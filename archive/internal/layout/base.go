@@ -169,6 +169,15 @@ func (b Bucket) ReadParts(ctx context.Context, at Location, from Base, consume f
 	return err
 }
 
+// DiscardStream reads a base's stream to the end, which verifies the checksum of the compressed data. An empty stream is an error.
+func DiscardStream(stream io.Reader) error {
+	n, err := io.Copy(io.Discard, stream)
+	if err == nil && n == 0 {
+		return fmt.Errorf("%w: it is empty", store.ErrStream)
+	}
+	return err
+}
+
 // partReader joins the parts of a base.
 type partReader struct {
 	*Fetcher

@@ -69,12 +69,28 @@ func (m *mirror) resume(ctx context.Context) error {
 		return err
 	}
 	m.baseIndex = m.scratch.Point.BaseIndex
-	if err := m.scratch.Advance(ctx, c); err != nil {
+	if err := m.advanceInCopy(ctx, c); err != nil {
 		m.Logger.Warn("the copy cannot be replayed to its end, so the mirror will write a new base", "error", err)
 		return m.fallBehind()
 	}
 	m.Logger.Info("resuming the copy", "cluster", m.scratch.Point.ClusterID, "index", m.scratch.Point.Index)
 	return m.enterInStep()
+}
+
+// advanceInCopy applies the copy's segments to the scratch state. A corrupt segment is first replaced from the source, because continuing
+// from a new base instead would leave a gap in the copy's history.
+func (m *mirror) advanceInCopy(ctx context.Context, c *layout.Catalog) error {
+	err := m.scratch.Advance(ctx, c)
+	if !layout.IsLost(err) {
+		return err
+	}
+	if err := m.repairArchives(ctx); err != nil {
+		return err
+	}
+	if c, err = m.target.Catalog(ctx, string(c.At)); err != nil {
+		return err
+	}
+	return m.scratch.Advance(ctx, c)
 }
 
 // enterInStep switches to the state inStep, and treats all objects of the current scratch state as copied. From then on, m.refs reports

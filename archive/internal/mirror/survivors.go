@@ -3,6 +3,7 @@ package mirror
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"os"
 	"strings"
 	"time"
@@ -69,8 +70,13 @@ func (s *survivors) addArchive(ctx context.Context, c *layout.Catalog, index uin
 			continue
 		}
 		s.close()
-		if s.newest, err = replay.Start(ctx, replay.Source{Objects: s.Target, ToIndex: max(index, r.First)}, c, s.path()); err != nil {
+		first := max(index, r.First)
+		if s.newest, err = replay.Start(ctx, replay.Source{Objects: s.Target, ToIndex: first}, c, s.path()); err != nil {
 			return err
+		}
+		// A replay falls back from a corrupt base to an older base. The sweep must not delete that older base and keep the corrupt base.
+		if base, _ := c.NewestBase(func(b layout.Base) bool { return b.Index <= first }); base.Index > s.newest.Point.BaseIndex {
+			return fmt.Errorf("%s %w", c.At.Base(base), layout.ErrDamaged)
 		}
 		// The first kept state becomes the copy's new floor. An index of 0 means that this archive gets no new floor.
 		if index > 0 && s.floor == 0 {

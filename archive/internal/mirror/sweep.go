@@ -17,10 +17,24 @@ import (
 // sweeper runs one sweep, concurrently with the mirror's steps.
 type sweeper struct{ sides }
 
-// sweep deletes obsolete objects from the copy, and copies again the objects that are missing for the newest state. before is the start of
-// the window to keep, on the target's clock. An error that satisfies layout.IsLost means that the newest state cannot be restored.
+// sweep deletes obsolete objects from the copy, and copies again the corrupt segments, and the objects that are missing for the newest
+// state. before is the start of the window to keep, on the target's clock. An error that satisfies layout.IsLost means that the newest
+// state cannot be restored.
 func (m *sweeper) sweep(ctx context.Context, before time.Time) error {
-	err := m.prune(ctx, before)
+	var err error
+	// The replay reads only the oldest base of each range, and only one of two overlapping segments.
+	if m.ReadData {
+		err = m.repairArchives(ctx)
+	}
+	if err == nil {
+		err = m.prune(ctx, before)
+	}
+	if layout.IsLost(err) {
+		if err = m.repairArchives(ctx); err != nil {
+			return err
+		}
+		err = m.prune(ctx, before)
+	}
 	if layout.IsLost(err) { // the states after the corrupt part cannot be replayed, so their objects are unknown
 		// err is not wrapped, so that the result satisfies layout.IsLost only if repairOnly cannot replay the newest state either.
 		damage := fmt.Errorf("nothing is deleted until a corrupt part of the archive has left the window: %s", err.Error())
@@ -34,7 +48,7 @@ func (m *sweeper) sweep(ctx context.Context, before time.Time) error {
 }
 
 // repairOnly copies the missing objects of the copy's newest state, and deletes nothing. repairOnly replaces a regular sweep while a
-// missing or corrupt base or segment hides which objects the earlier states need.
+// corrupt base or segment that cannot be removed hides which objects the earlier states need.
 func (m *sweeper) repairOnly(ctx context.Context) (err error) {
 	s := &survivors{sweeper: m}
 	defer s.close()
@@ -96,7 +110,7 @@ func (m *sweeper) prune(ctx context.Context, before time.Time) error {
 }
 
 // listArchives returns the non-empty archives in the copy, oldest first. There are several if the source cluster was restored.
-func (m *sweeper) listArchives(ctx context.Context) (archives []*layout.Catalog, _ error) {
+func (m *sides) listArchives(ctx context.Context) (archives []*layout.Catalog, _ error) {
 	owners, err := m.ownClaims(ctx)
 	if err != nil {
 		return nil, err

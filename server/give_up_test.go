@@ -41,6 +41,16 @@ func TestGivingUpRefusesRecordsThatMayStillExist(t *testing.T) {
 			g.Place.Objects = failingObject{g.Place.Objects, key, err}
 		}
 	}
+	failInCopy := func(cause objectstore.Cause) func(*mirroredNode, *scrub.GiveUp, string) {
+		return func(n *mirroredNode, _ *scrub.GiveUp, key string) {
+			n.access.beforeGet.Store(new(func(requested string) error {
+				if requested != key {
+					return nil
+				}
+				return &objectstore.Error{Cause: cause, Err: errors.New("rejected")}
+			}))
+		}
+	}
 	cases := map[string]struct {
 		isInCopy, isInStore bool
 		arrange             func(n *mirroredNode, g *scrub.GiveUp, key string)
@@ -52,6 +62,8 @@ func TestGivingUpRefusesRecordsThatMayStillExist(t *testing.T) {
 		"the copy is unavailable": {refusal: "which the leader cannot use", arrange: func(n *mirroredNode, _ *scrub.GiveUp, _ string) {
 			n.access.beforeGet.Store(new(func(string) error { return errors.New("no route") }))
 		}},
+		"archived in the copy": {isInCopy: true, refusal: "make it readable there", arrange: failInCopy(objectstore.CauseArchived)},
+		"denied in the copy":   {isInCopy: true, refusal: "make it readable there", arrange: failInCopy(objectstore.CauseDenied)},
 		"only the command has a copy": {refusal: "the leader does not have", arrange: func(n *mirroredNode, g *scrub.GiveUp, _ string) {
 			n.config.RepairCopy = nil
 			n.restart()

@@ -47,4 +47,7 @@ var recordMutations = []mutation.Row{
 		"return l, true, prefix || (rulesOf(tx).checksTiers() && hasOlderRemoteRecords(&l)), err",
 		"return l, true, (prefix && false) || (rulesOf(tx).checksTiers() && hasOlderRemoteRecords(&l)), err",
 		test("./ops", "TestGoldenTraces")},
+	{"records given up although their copy is only inaccessible", "scrub/copy.go",
+		"problem == (walk.Problem{}) || problem.IsInaccessible()", "problem == (walk.Problem{})",
+		test("./server", "TestGivingUpRefusesRecordsThatMayStillExist")},
 }

@@ -8,8 +8,9 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// GetLeaderEpochsRequest returns the leader epochs of up to 1,000 logs. Only a restore or a recovery begins an epoch, so the start offset
-// of an epoch is the log's end offset at that restore. Retention and compaction do not change the epochs.
+// GetLeaderEpochsRequest returns the leader epochs of up to 1,000 logs. Only a restore or a recovery begins an epoch. If a log has the
+// epochs n-1 and n, the epoch n-1 is the offset gap of the restore that began n, and starts at the log's end offset at that restore. After
+// a restore without a gap, the epoch n starts there. Retention and compaction do not change the epochs.
 //
 // A log omits an epoch in which it got no records, because the next epoch has the same start offset. A log keeps its newest 32 epochs.
 type GetLeaderEpochsRequest struct {

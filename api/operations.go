@@ -918,8 +918,9 @@ func (o Operations) GetGroupLag(ctx context.Context, r *GetGroupLagRequest, opts
 	return do[GetGroupLagResponse](ctx, o.by, "get-group-lag", r, opts)
 }
 
-// GetLeaderEpochs returns the leader epochs of up to 1,000 logs. Only a restore or a recovery begins an epoch, so the start offset
-// of an epoch is the log's end offset at that restore. Retention and compaction do not change the epochs.
+// GetLeaderEpochs returns the leader epochs of up to 1,000 logs. Only a restore or a recovery begins an epoch. If a log has the
+// epochs n-1 and n, the epoch n-1 is the offset gap of the restore that began n, and starts at the log's end offset at that restore. After
+// a restore without a gap, the epoch n starts there. Retention and compaction do not change the epochs.
 // See [GetLeaderEpochsRequest].
 func (o Operations) GetLeaderEpochs(ctx context.Context, r *GetLeaderEpochsRequest, opts ...Option) (*GetLeaderEpochsResponse, error) {
 	return do[GetLeaderEpochsResponse](ctx, o.by, "get-leader-epochs", r, opts)

@@ -244,11 +244,13 @@ func (n *node) nextMillisecond() {
 	}
 }
 
+// highWatermark does not count the offset gaps of restores.
 func (n *node) highWatermark() int64 {
 	n.t.Helper()
-	info, err := n.Plane().GetLogInfo(n.t.Context(), &ops.GetLogInfoRequest{Requests: []ops.LogRef{{TopicID: orders}}})
+	info, err := n.Plane().GetLeaderEpochs(n.t.Context(), &api.GetLeaderEpochsRequest{Requests: []ops.LogRef{{TopicID: orders}}})
 	require.NoError(n.t, err)
-	return info.Responses[0].HighWatermark
+	log := info.Responses[0]
+	return log.HighWatermark - log.LeaderEpochs.GapOffsets(0, log.HighWatermark)
 }
 
 func (n *node) meta() store.Meta {

@@ -148,7 +148,7 @@ func offsetsSince(then, now *store.ReadTx) (offsets int64, _ error) {
 	err := now.Topics(store.TopicID{}, func(id store.TopicID, _ *store.Topic) (bool, error) {
 		return true, now.LogsOfTopic(id, -1, func(k store.LogKey, l *store.Log) (bool, error) {
 			before, _, err := then.Log(k)
-			offsets += max(0, l.HighWatermark-max(before.HighWatermark, l.LogStartOffset))
+			offsets += l.OffsetsOutsideGaps(max(before.HighWatermark, l.LogStartOffset), l.HighWatermark)
 			return true, err
 		})
 	})

@@ -24,6 +24,8 @@ type RestoreOptions struct {
 	Source
 	// ReadOnly makes the restore claim nothing and write nothing to the store. The new cluster serves only consumers.
 	ReadOnly bool
+	// ExtraOffsets enlarges the offset gap of every partition.
+	ExtraOffsets int64
 	// Notice, if set, is called before Confirm with messages for the operator, such as what happens to the holds that were created
 	// after the selected state.
 	Notice func(string)
@@ -54,7 +56,7 @@ func Restore(ctx context.Context, o RestoreOptions, dir string, self raftnode.Pe
 	// Make the store's client retry a failed request many times.
 	ctx = storeretry.Patient(ctx)
 	r := &restorer{RestoreOptions: o, ctx: ctx, bucket: layout.Bucket{Objects: o.Objects}, self: self}
-	report, err := datadir.RestoreFrom(r, dir, self)
+	report, err := datadir.RestoreFrom(r, dir, self, datadir.GapOptions{ExtraOffsets: o.ExtraOffsets, FindEnds: r.findEnds})
 	if err != nil && r.claimed {
 		err = fmt.Errorf("%w; the prefix may be claimed already, and the previous cluster ended: run the restore again", err)
 	}
@@ -121,6 +123,15 @@ func (r *restorer) Stream(cluster, workDir string, install func(io.Reader, *stor
 	}
 	stream := datadir.NewSending(snapshot)
 	return errors.Join(install(stream, &lineage), stream.Close())
+}
+
+// findEnds implements datadir.GapOptions.FindEnds. It runs after the claim, so the archives of the earlier owners no longer grow.
+func (r *restorer) findEnds(state *store.Store, workDir string, ends *datadir.KnownEnds) error {
+	finder := EndFinder{Objects: r.Objects, Notice: func(text string) { r.notify("%s", text) }, ownCluster: r.cluster}
+	if r.ToIndex == 0 && r.ToTime.IsZero() {
+		finder.isAtTailOf = r.point.ClusterID
+	}
+	return finder.Find(r.ctx, state, workDir, ends)
 }
 
 // confirm warns of a fork, and calls OnTables, Confirm and BeforeClaim. An error cancels the restore.

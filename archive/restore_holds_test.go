@@ -59,7 +59,8 @@ func TestRestoreWarnsOfHoldsThatItCannotRead(t *testing.T) {
 
 		_, _, err := restore(t, objects, options)
 		require.NoError(t, err)
-		require.Len(t, notices, 1)
+		require.Len(t, notices, 2)
 		require.Contains(t, notices[0], "warning: the holds of later backups end")
+		require.Contains(t, notices[1], "warning: the offset gaps are estimated without the end of the archive")
 	})
 }

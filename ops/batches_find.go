@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/cpnode/cpnode/internal/kafka/recordbatch"
 	"github.com/cpnode/cpnode/store"
 )
 
@@ -89,7 +90,7 @@ func (r *FindBatchesRequest) Query(tx *store.ReadTx, lim Limits) (any, error) {
 	response := &FindBatchesResponse{Responses: make([]FoundBatches, len(r.Requests))}
 	f := batchFinder{
 		tx: tx, bytesLeft: int64(r.FetchMaxBytes), rowsLeft: lim.AnswerRows, perPartition: lim.AnswerRows, empty: true,
-		objects: r.Objects, readCommitted: r.ReadCommitted, lastStable: r.ReadCommitted || r.LastStable,
+		inline: r.Inline, objects: r.Objects, readCommitted: r.ReadCommitted, lastStable: r.ReadCommitted || r.LastStable,
 	}
 	if r.Inline {
 		f.inlineLeft = inlineResponseBytes
@@ -117,7 +118,7 @@ type batchFinder struct {
 	perPartition int   // the maximum number of batches for one partition
 	empty        bool  // the response has no batch yet; the first is included whatever its size
 
-	objects, readCommitted, lastStable bool // the options of the request
+	inline, objects, readCommitted, lastStable bool // the options of the request
 
 	files     map[uint64]*store.File // a cache, because many partitions share an object
 	found     []FoundBatch           // the backing array of the partitions' batch lists
@@ -196,6 +197,10 @@ func (f *batchFinder) collectBatches(l *store.Log, r *FindBatches, a *FoundBatch
 			break
 		}
 		inline, err := f.tx.IsInline(b)
+		// A caller that reads only objects would stop at an offset gap until the gap is flushed, which needs a node with an object store.
+		if err == nil && inline && !f.inline && isOffsetGap(l, b) {
+			continue
+		}
 		if err != nil || (inline && f.inlineLeft <= 0) {
 			return err
 		}
@@ -215,6 +220,12 @@ func (f *batchFinder) collectBatches(l *store.Log, r *FindBatches, a *FoundBatch
 		f.appendBatch(a, &found)
 	}
 	return c.Err()
+}
+
+// isOffsetGap reports whether b is the row that a restore has appended for its offset gap. The row has only the headers of empty batches.
+func isOffsetGap(l *store.Log, b *store.Batch) bool {
+	headers := (b.LastOffset-b.BaseOffset)/recordbatch.MaxOffsets + 1
+	return b.ByteSize == headers*recordbatch.HeaderBytes && l.OffsetsOutsideGaps(b.BaseOffset, b.LastOffset+1) == 0
 }
 
 // appendBatch appends b to a, which must be the partition that is being collected. Most partitions of a fetch have only one or

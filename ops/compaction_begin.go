@@ -169,7 +169,7 @@ func (c *beginPasses) Apply(tx *store.WriteTx, nowMs int64) (any, error) {
 				Number: p.Number, Running: true, DueSince: claim.DueSince, End: claim.End, ExpiredBelow: claim.ExpiredBelow,
 				Unread: store.AllRead,
 			}
-			if err := noteCompactedAhead(tx, claim.Log, claim.End); err != nil {
+			if err := noteCompactedAhead(tx, claim.Log, &l, claim.End); err != nil {
 				return err
 			}
 		}

@@ -70,6 +70,18 @@ func (r rules) keepsTablePendingTimes() bool { return r >= 12 }
 // explainsTableGaps reports whether describe-table returns the times from which an upsert table concludes that records are missing.
 func (r rules) explainsTableGaps() bool { return r >= 12 }
 
+// discountsOffsetGaps reports whether the offset gaps of restores are excluded from the offsets that a table has missed, and whether
+// describe-topic and describe-table return the sizes of such gaps.
+func (r rules) discountsOffsetGaps() bool { return r >= 13 }
+
+// offsetGapsOf returns the leader epochs from which the counts of a log's offsets exclude gaps, or nil below discountsOffsetGaps.
+func offsetGapsOf(tx *store.ReadTx, l *store.Log) store.LeaderEpochs {
+	if !rulesOf(tx).discountsOffsetGaps() {
+		return nil
+	}
+	return l.LeaderEpochs()
+}
+
 // retiresFencedEpochs reports whether the broker of a node gets a new epoch when it is fenced.
 func (r rules) retiresFencedEpochs() bool { return r >= FastFencingLevel }
 

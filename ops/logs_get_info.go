@@ -39,6 +39,8 @@ type LogInfo struct {
 	DirtyBytes  int64 `json:"dirty_bytes,omitzero" doc:"Only from describe-topic, for a topic that is marked for compaction: the part of byte_size that is not yet compacted; absent = 0."`
 
 	Copy LogCopy `json:"copy,omitzero" doc:"Only for a log that is or was part of a migration."`
+
+	GapOffsets int64 `json:"gap_offsets,omitzero" doc:"Only from describe-topic: the offsets after log_start_offset that restores have skipped; absent = 0."`
 }
 
 // OlderElsewhere reports whether tiered storage has records that are older than all diskless records of the log. From feature level 3
@@ -64,7 +66,7 @@ func (r *GetLogInfoRequest) Query(tx *store.ReadTx, _ Limits) (any, error) {
 // logInfo converts a log's row to its form in responses.
 func logInfo(ref LogRef, l *store.Log, exists bool) LogInfo {
 	if !exists {
-		return LogInfo{ref.TopicID, ref.Partition, UnknownTopicOrPartition, -1, -1, -1, -1, -1, 0, 0, LogCopy{}}
+		return LogInfo{ref.TopicID, ref.Partition, UnknownTopicOrPartition, -1, -1, -1, -1, -1, 0, 0, LogCopy{}, 0}
 	}
 	return LogInfo{
 		TopicID: ref.TopicID, Partition: ref.Partition, Error: None,

@@ -138,7 +138,7 @@ func (r *CommitTableRequest) advance(tx *store.ReadTx, topic store.TopicID, adde
 		return offset, fits, err
 	}
 	continues := added.From >= offset.Next && added.From <= max(offset.Next, l.LogStartOffset)
-	offset = withGap(offset, added.From)
+	offset = withGap(offset, added.From, offsetGapsOf(tx, &l))
 	offset.Next = added.To
 	return offset, live && continues && added.To <= max(l.LastStableOffset(), l.LogStartOffset), err
 }

@@ -114,7 +114,13 @@ type TablePartition struct {
 	GapTo        int64 `json:"gap_to" doc:"The offset after the latest such range."`
 
 	GapCompacted bool `json:"gap_compacted,omitzero" doc:"Only for an upsert table: compaction, not deletion, caused the latest such range."`
+
+	GapOffsets   int64              `json:"gap_offsets,omitzero" doc:"The offsets from offset to end_offset that restores have skipped; absent = 0."`
+	LeaderEpochs store.LeaderEpochs `json:"leader_epochs,omitzero" doc:"Only in a restored or recovered cluster: see get-leader-epochs."`
 }
+
+// PendingOffsets returns how many offsets the table does not have yet, without the offset gaps of restores.
+func (p *TablePartition) PendingOffsets() int64 { return p.EndOffset - p.Offset - p.GapOffsets }
 
 // Validate requires exactly one way to find the table.
 func (r *DescribeTableRequest) Validate(Limits) error {
@@ -184,13 +190,17 @@ func (r *DescribeTableRequest) Query(tx *store.ReadTx, _ Limits) (any, error) {
 
 func tablePartition(tx *store.ReadTx, id store.TableID, partition int32, l *store.Log) (TablePartition, error) {
 	o, err := tx.TableOffset(id, partition)
-	o = withGap(o, l.LogStartOffset)
+	epochs := offsetGapsOf(tx, l)
+	o = withGap(o, l.LogStartOffset, epochs)
 	p := TablePartition{Partition: partition, Offset: max(o.Next, l.LogStartOffset), Passed: o.Passed, GapFrom: o.GapFrom, GapTo: o.GapTo}
 	p.EndOffset = max(l.LastStableOffset(), p.Offset)
+	p.LeaderEpochs = epochs
+	p.GapOffsets = epochs.GapOffsets(p.Offset, p.EndOffset)
 	if err != nil || p.Offset == p.EndOffset {
 		return p, err
 	}
-	p.PendingBytes = (l.ByteSize/(l.HighWatermark-l.LogStartOffset) + 1) * (p.EndOffset - p.Offset)
+	bytesPerOffset := l.ByteSize/max(1, l.OffsetsOutsideGaps(l.LogStartOffset, l.HighWatermark)) + 1
+	p.PendingBytes = bytesPerOffset * l.OffsetsOutsideGaps(p.Offset, p.EndOffset)
 	p.PendingSince, err = pendingSince(tx, l, p.Offset, o.PendingSince)
 	return p, err
 }

@@ -34,31 +34,34 @@ func (w tableWait) keepsBelow(end, appendedAt, nowMs int64) bool {
 	return w.enabledAt != 0 && end > w.next && nowMs < timeAfter(max(appendedAt, w.enabledAt), tableWaitMs)
 }
 
-// withGap returns o with the offsets from its position up to end counted as passed. None is counted twice.
-func withGap(o store.TableOffset, end int64) store.TableOffset {
+// withGap returns o with the offsets from its position up to end counted as passed. None is counted twice. The offset gaps in epochs
+// never had records that a table could miss, and do not count.
+func withGap(o store.TableOffset, end int64, epochs store.LeaderEpochs) store.TableOffset {
 	from := max(o.Next, o.GapTo)
-	if from >= end {
+	passed := end - from - epochs.GapOffsets(from, end)
+	if passed <= 0 {
 		return o
 	}
 	if from > o.GapTo {
 		o.GapFrom = from
 	}
-	o.Passed += end - from
+	o.Passed += passed
 	o.GapTo = end
 	return o
 }
 
 // noteCompactedAhead records a gap if a compaction pass is about to take records that the partition's table does not have.
-func noteCompactedAhead(tx *store.WriteTx, k store.LogKey, end int64) error {
+func noteCompactedAhead(tx *store.WriteTx, k store.LogKey, l *store.Log, end int64) error {
 	id, exists, err := tx.TableOfTopic(k.Topic)
 	if err != nil || !exists {
 		return err
 	}
 	offset, err := tx.TableOffset(id, k.Partition)
-	if err != nil || withGap(offset, end) == offset {
+	passed := withGap(offset, end, offsetGapsOf(&tx.ReadTx, l))
+	if err != nil || passed == offset {
 		return err
 	}
-	return tx.PutTableOffset(id, k.Partition, withGap(offset, end))
+	return tx.PutTableOffset(id, k.Partition, passed)
 }
 
 // keepTablePendingSince stores the append time of the first record that the partition's table lacks, if the batch into is about to

@@ -48,6 +48,7 @@ func (r *DescribeTopicRequest) Query(tx *store.ReadTx, _ Limits) (_ any, err err
 	err = tx.LogsOfTopic(id, -1, func(k store.LogKey, l *store.Log) (bool, error) {
 		dropInvalidRemoteStart(tx, l)
 		info := logInfo(LogRef{k.Topic, k.Partition}, l, !l.Deleted)
+		info.GapOffsets = offsetGapsOf(tx, l).GapOffsets(info.LogStartOffset, info.HighWatermark)
 		if t.CompactedSince != 0 && !l.Deleted {
 			info.CompactedAt = l.Compaction().CompactedAt
 			info.DirtyBytes = l.DirtyBytes()

@@ -236,12 +236,12 @@ func mustCommit(t *testing.T, n *Node, key string, partition int32) Result {
 	return r
 }
 
-// highWatermark reads one partition of testTopic.
+// highWatermark reads one partition of testTopic. It does not count the offset gaps of restores.
 func highWatermark(ctx context.Context, n *Node, o ReadOptions, partition int32) (int64, ReadInfo, error) {
 	var at int64
 	info, err := n.View(ctx, o, func(tx *store.ReadTx) error {
 		l, _, err := tx.LiveLog(store.LogKey{Topic: testTopic, Partition: partition})
-		at = l.HighWatermark
+		at = l.OffsetsOutsideGaps(0, l.HighWatermark)
 		return err
 	})
 	return at, info, err

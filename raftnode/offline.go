@@ -53,12 +53,12 @@ func CopyState(dir, path string) error { return datadir.CopyState(dir, path) }
 
 // RecoverDir makes a stopped node the only voter of a new cluster, after a quorum is lost: see [datadir.Recover].
 func RecoverDir(ctx context.Context, child store.Child, dir string, peers []Peer, dryRun bool) (RecoverReport, error) {
-	return datadir.Recover(ctx, child, dir, peers, dryRun)
+	return datadir.Recover(ctx, child, dir, peers, dryRun, datadir.GapOptions{})
 }
 
 // RestoreDir creates the data directory of a single-node cluster from a backup: see [datadir.Restore].
 func RestoreDir(from io.Reader, dir string, self Peer) (RestoreReport, error) {
-	return datadir.Restore(from, dir, self)
+	return datadir.Restore(from, dir, self, datadir.GapOptions{})
 }
 
 // DumpLog passes each log entry of a stopped node to a callback: see [datadir.DumpLog].

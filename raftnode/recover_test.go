@@ -64,7 +64,8 @@ func TestRecover(t *testing.T) {
 		n := c.start(left)
 		ready(t, n)
 		require.Equal(t, r.NewClusterID, n.Status().ClusterID)
-		require.Equal(t, before.Totals.Batches+1, meta(t, n).Totals.Batches, "the uncertain entry is certain now")
+		gaps := 2 * before.Totals.LiveLogs // each recovery appends a row to each log
+		require.Equal(t, before.Totals.Batches+1+gaps, meta(t, n).Totals.Batches, "the uncertain entry is certain now")
 
 		// The others come back as they were, and are a majority of the old cluster.
 		c.start(old[0])

@@ -69,7 +69,6 @@ func (s *Server) recoverDir(ctx context.Context, marker string) error {
 	}
 	s.logger.Warn("recovered from this node's data, because all other nodes are empty", "from", s.config.RestoreClusterID,
 		"cluster", report.NewClusterID, "index", report.LastIndex)
-	s.logger.Warn(ownOffsetsWarning)
 	return removeMarker(marker)
 }
 

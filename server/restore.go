@@ -22,11 +22,6 @@ import (
 
 const peerRetry = 500 * time.Millisecond
 
-// ownOffsetsWarning follows an automatic restore or recovery.
-const ownOffsetsWarning = "new records get the offsets of lost records, so applications that store their own offsets (Flink, Spark, " +
-	"some sink connectors) can skip new records without an error: restart them at no later offsets than " +
-	"cpnode topic restored-offsets prints"
-
 // notLost ends an automatic restore. The node starts as any empty one, and does not try again, also after a restart: it
 // would otherwise take a running cluster over at that cluster's next outage.
 type notLost string
@@ -149,7 +144,6 @@ func (s *Server) restore(ctx context.Context, note *datadir.RestoreNote) error {
 	}
 	s.logger.Warn("restored from the archive; cpnode check --objects verifies the records", "from", point.ClusterID,
 		"cluster", report.ClusterID, "index", point.Index, "last_change", time.UnixMilli(point.TimeMs).UTC())
-	s.logger.Warn(ownOffsetsWarning)
 	if before.Copy != nil {
 		s.logger.Warn("the prefix was a mirror's copy, so the old cluster was NOT ended: "+
 			"run cpnode archive end --cluster "+before.ClusterID+" on its own object store", "source", before.Copy.Source)

@@ -12,9 +12,9 @@ type EpochStart struct {
 }
 
 // LeaderEpochs is the history of a log's leader epochs, oldest first. A restore or recovery may lose the end of a log,
-// so each begins a new epoch, which lets Kafka clients detect the truncation. Epochs and offsets both increase. Records
-// before the first entry have epoch 0, so a log that was never restored has no entries. These epochs are unrelated to
-// those of a Registration, which belong to brokers with local logs.
+// so each begins a new epoch, which lets Kafka clients detect the truncation. An offset gap has an epoch of its own.
+// Epochs and offsets both increase. Records before the first entry have epoch 0, so a log that was never restored has
+// no entries. These epochs are unrelated to those of a Registration, which belong to brokers with local logs.
 type LeaderEpochs []EpochStart
 
 // maxLeaderEpochs bounds the history of a log.
@@ -50,17 +50,28 @@ func (h LeaderEpochs) End(epoch int32, highWatermark int64) (found int32, end in
 	return 0, end
 }
 
-// withEpoch returns a copy of the history that ends with next. An epoch that has no records is replaced. If the history
-// is full, the second epoch absorbs the records of the first, so a consumer that is still there reads some records
-// again. Giving them to epoch 0 instead would hide a truncation.
+// withEpoch returns a copy of the history that ends with next. An epoch that has no records is replaced.
 func (h LeaderEpochs) withEpoch(next EpochStart) LeaderEpochs {
+	endsWithGap := h.isGap(len(h)-2) && h.Latest().StartOffset == next.StartOffset
 	h = slices.DeleteFunc(slices.Clone(h), func(e EpochStart) bool { return e.StartOffset >= next.StartOffset })
-	h = append(h, next)
-	if len(h) > maxLeaderEpochs {
-		h[1].StartOffset = h[0].StartOffset
-		return h[1:]
+	if endsWithGap { // a gap is recognized by the epoch that follows it
+		h[len(h)-1].Epoch = next.Epoch - 1
 	}
-	return h
+	return append(h, next).bounded()
+}
+
+// bounded shortens a history in place to maxLeaderEpochs. The oldest remaining epoch absorbs the records of the dropped epochs, so a
+// consumer that is still there reads some records again. Giving the records to epoch 0 instead would hide a truncation.
+func (h LeaderEpochs) bounded() LeaderEpochs {
+	oldest := len(h) - maxLeaderEpochs
+	if oldest <= 0 {
+		return h
+	}
+	if h.isGap(oldest) { // a gap must not absorb records
+		oldest++
+	}
+	h[oldest].StartOffset = h[0].StartOffset
+	return h[oldest:]
 }
 
 // LeaderEpochs returns the log's history, which must not be changed.
@@ -87,12 +98,12 @@ func (tx *WriteTx) BeginLeaderEpoch(from LogKey, limit int) (next *LogKey, err e
 	}
 	var keys []LogKey
 	var logs []Log
-	err = scanRows(&tx.ReadTx, &tx.logs, appendLogKey(nil, from), 0, func(key []byte, l *Log) (bool, error) {
+	err = tx.Logs(from, func(key LogKey, l *Log) (bool, error) {
 		if len(keys) == limit {
-			next = new(decodeLogKey(key))
+			next = &key
 			return false, nil
 		}
-		keys = append(keys, decodeLogKey(key))
+		keys = append(keys, key)
 		logs = append(logs, *l)
 		return true, nil
 	})

@@ -23,6 +23,13 @@ func (tx *ReadTx) LiveLog(k LogKey) (Log, bool, error) {
 	return l, true, nil
 }
 
+// Logs calls fn for each log, live or soft-deleted, in key order from the key from on, until fn returns false.
+func (tx *ReadTx) Logs(from LogKey, fn func(LogKey, *Log) (bool, error)) error {
+	return scanRows(tx, &tx.logs, appendLogKey(nil, from), 0, func(key []byte, l *Log) (bool, error) {
+		return fn(decodeLogKey(key), l)
+	})
+}
+
 // LogsOfTopic calls fn for each log of the topic with a partition above after, in order of partition, until fn returns
 // false. An after of -1 starts with the first partition.
 func (tx *ReadTx) LogsOfTopic(id TopicID, after int32, fn func(LogKey, *Log) (bool, error)) error {

@@ -95,16 +95,16 @@ func (s ShareRuns) decode(next int64, yield func(ShareRun) bool) (complete bool)
 	return true
 }
 
-// Lag returns how many offsets of the log the group has not finished, or -1 before the first claim.
+// Lag returns how many offsets of the log the group has not finished, or -1 before the first claim. Offset gaps do not count.
 func (p *SharePartition) Lag(l *Log) int64 {
 	if p.StartOffset < 0 {
 		return -1
 	}
 	from := max(p.StartOffset, l.LogStartOffset)
-	lag := max(0, l.HighWatermark-from)
+	lag := l.OffsetsOutsideGaps(from, l.HighWatermark)
 	for r := range p.Runs.From(p.StartOffset) {
 		if r.Finished {
-			lag -= max(0, min(r.LastOffset+1, l.HighWatermark)-max(r.FirstOffset, from))
+			lag -= l.OffsetsOutsideGaps(max(r.FirstOffset, from), min(r.LastOffset+1, l.HighWatermark))
 		}
 	}
 	return lag

@@ -207,6 +207,6 @@ func isGone(t *ops.DescribeTableResponse) bool { return t.Error != ops.None || i
 
 // isWaiting reports whether the table needs a round, now or later. Even a table without records needs a first commit.
 func (v *view) isWaiting() bool {
-	hasWork := v.backlog.Records > 0 || v.Version == 0
+	hasWork := v.backlog.Records > 0 || !v.backlog.Since.IsZero() || v.Version == 0 // a restore's offset gap has a time, and no records
 	return v.State == ops.TableActive && hasWork
 }

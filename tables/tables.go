@@ -80,7 +80,7 @@ type Backlog struct {
 // BacklogOf returns the backlog of a table, summed over the partitions.
 func BacklogOf(t *ops.DescribeTableResponse) (b Backlog) {
 	for _, p := range t.Partitions {
-		b.Records += p.EndOffset - p.Offset
+		b.Records += p.PendingOffsets()
 		b.Bytes += p.PendingBytes
 		if since := time.UnixMilli(p.PendingSince); p.PendingSince != 0 && (b.Since.IsZero() || since.Before(b.Since)) {
 			b.Since = since

@@ -349,6 +349,18 @@ func (g *Group) setLag(spans map[string]map[int32]span) {
 	g.SetTimeLag(func(string, int32) int64 { return Unknown })
 }
 
+// ExcludeGaps subtracts from each partition's lag the offsets that restores have skipped, which the Kafka protocol does not report. The lag
+// of a share group comes from its coordinator, and already excludes those offsets.
+func (g *Group) ExcludeGaps(gapOffsets func(topic string, partition int32) int64) {
+	for i := range g.Partitions {
+		if p := &g.Partitions[i]; p.LagRecords > 0 && g.Type != ShareType {
+			skipped := min(p.LagRecords, gapOffsets(p.Topic, p.Partition))
+			p.LagRecords -= skipped
+			g.LagRecords -= skipped
+		}
+	}
+}
+
 // SetTimeLag takes the lag in milliseconds of each partition that is behind from lagMs, which may return Unknown.
 // The group's is the highest, and unknown if any is.
 func (g *Group) SetTimeLag(lagMs func(topic string, partition int32) int64) {

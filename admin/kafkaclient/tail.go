@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -16,8 +17,8 @@ import (
 	"github.com/cpnode/cpnode/internal/kafka/recordbatch"
 )
 
-// Transaction markers, aborted records and the gaps of compaction have offsets too, so only reading a partition tells
-// where its last records begin. Beyond these bounds, each offset counts as a record.
+// Transaction markers, aborted records and the gaps of compaction and restores have offsets too, so only reading a
+// partition shows where its last records begin. Beyond these bounds, each offset counts as a record.
 const (
 	maxTailRecords = 10_000
 	maxTailBytes   = 32 << 20 // fetched from one partition, and in memory for one batch
@@ -56,6 +57,7 @@ func (c *Client) tails(ctx context.Context, topic string, spans map[int32]span, 
 // tail reads backwards, in windows that double, until it has seen n records.
 func (r *partitionReader) tail(ctx context.Context, s span, n int64) (int64, error) {
 	end := s.end
+	hasSoughtGap := false
 	for window := n + 1; n > 0 && n <= maxTailRecords && end-n > s.start; window *= 2 { // with one more for a marker
 		from := s.clamp(end - window)
 		offsets, complete, err := r.offsetsIn(ctx, span{from, end})
@@ -70,8 +72,37 @@ func (r *partitionReader) tail(ctx context.Context, s span, n int64) (int64, err
 			return offsets[found-n], nil
 		}
 		end, n = from, n-found
+		if found > 0 || hasSoughtGap {
+			continue
+		}
+		// The windows would double all the way across an offset gap, and the last window would then be too large to read.
+		hasSoughtGap = true
+		if start := r.startOfGap(ctx, end); start < end {
+			end, window = s.clamp(start), n/2+1
+		}
 	}
 	return s.clamp(end - n), nil
+}
+
+// startOfGap returns the start of the latest restore's offset gap if that gap reaches up to end, and otherwise end.
+func (r *partitionReader) startOfGap(ctx context.Context, end int64) int64 {
+	epochBeforeGap := r.partition.LeaderEpoch - 2
+	if epochBeforeGap < 0 {
+		return end
+	}
+	var request kadm.OffsetForLeaderEpochRequest
+	request.Add(*r.topic.Topic, r.partition.Partition, epochBeforeGap)
+	response, err := r.client.admin.OffsetForLeaderEpoch(ctx, request)
+	epoch, found := response[*r.topic.Topic][r.partition.Partition]
+	if err != nil || !found || epoch.Err != nil || epoch.EndOffset < 0 {
+		return end
+	}
+	// Only a fetch proves that the range has no records.
+	records, next, err := r.fetch(ctx, epoch.EndOffset)
+	if err != nil || next < end || (len(records) > 0 && records[0].Offset < end) {
+		return end
+	}
+	return epoch.EndOffset
 }
 
 // partitionReader fetches from one partition without a consumer.

@@ -49,8 +49,11 @@ func beyondRetention(
 	}
 	bytes := topicconfig.RetentionBytes.Of(rule)
 	for i, l := range t.Logs {
-		held := l.HighWatermark - l.DisklessStartOffset
+		held := l.HighWatermark - l.DisklessStartOffset - l.GapOffsets
 		old := min(kept[i], l.HighWatermark) - l.DisklessStartOffset
+		if old >= l.GapOffsets { // the offset gaps are probably among the old offsets
+			old -= l.GapOffsets
+		}
 		if bytes >= 0 && l.ByteSize > bytes { // as if all records had the same size
 			old = max(old, int64(float64(held)*float64(l.ByteSize-bytes)/float64(l.ByteSize)))
 		}

@@ -150,7 +150,7 @@ func TableStaysWarnings(ctx context.Context, plane Plane, topic *ops.TopicInfo) 
 	}
 	var lacking int64
 	for _, p := range t.Partitions {
-		lacking += p.EndOffset - p.Offset
+		lacking += p.PendingOffsets()
 	}
 	if lacking > 0 {
 		warnings = append(warnings,

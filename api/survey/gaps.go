@@ -31,10 +31,11 @@ const (
 	maxGapPages = 16
 )
 
-// skipMarkers returns the first offset at or after offset that the state does not identify as a transaction marker. It skips
-// at most maxMarkers.
+// skipMarkers returns the first offset at or after offset that the state does not identify as a transaction marker, or as
+// part of a restore's offset gap. It skips at most maxMarkers markers.
 func skipMarkers(tx *store.ReadTx, l *store.Log, offset int64) (int64, error) {
 	for range maxMarkers {
+		offset = l.LeaderEpochs().SkipGap(offset)
 		batches := tx.Batches(l, offset)
 		if !batches.Next() {
 			return offset, batches.Err()
@@ -58,7 +59,7 @@ func gapIsLikely(tx *store.ReadTx, k store.LogKey, l *store.Log, offset int64) (
 	switch {
 	case offset < max(l.LogStartOffset, l.DisklessStartOffset): // the offset is in another tier
 		return false, nil
-	case l.HighWatermark-offset <= maxMarkers:
+	case l.OffsetsOutsideGaps(offset, l.HighWatermark) <= maxMarkers:
 		return true, nil
 	case !l.HasAborts():
 		return false, nil

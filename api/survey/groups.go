@@ -25,7 +25,7 @@ type GroupLag struct {
 	CommittedAt    int64  `json:"committed_at" doc:"Unix ms of the group's last commit; -1 if there is none."`
 
 	commits   int64 // partitions with a commit
-	offsetSum int64 // the sum of its committed offsets
+	offsetSum int64 // the sum of its committed offsets and of the offset gaps ahead, so that crossing a gap reads no records
 	topics    []string
 	lags      []topicLag     // the lag in each of topics
 	details   []topicDetails // likewise
@@ -49,7 +49,7 @@ func (g *GroupLag) add(p PartitionLag) {
 	}
 	g.Estimated = g.Estimated || p.Estimated
 	g.LagRecords += p.LagRecords
-	g.offsetSum += min(max(0, p.Offset), p.HighWatermark) // a client may commit any number
+	g.offsetSum += min(max(0, p.Offset), p.HighWatermark) + p.GapOffsets // a client may commit any number
 	g.CommittedAt = max(g.CommittedAt, p.CommittedAt)
 	if p.LagMs > g.LagMs {
 		g.LagMs = p.LagMs

@@ -14,10 +14,11 @@ type PartitionLag struct {
 	Partition     int32  `json:"partition"`
 	Offset        int64  `json:"offset" doc:"The committed offset; -1 without a commit, and then all records count as lag."`
 	HighWatermark int64  `json:"high_watermark"`
-	LagRecords    int64  `json:"lag_records" doc:"In offsets, so including transaction markers. Excludes records that were deleted."`
+	LagRecords    int64  `json:"lag_records" doc:"In offsets, so including transaction markers. Excludes deleted records and offset gaps."`
 	LagMs         int64  `json:"lag_ms" doc:"Age of the oldest unconsumed record; 0 if there is none. Markers do not count."`
 	Estimated     bool   `json:"estimated" doc:"lag_ms is an upper bound: that record was merged with others, or is in another tier."`
 	CommittedAt   int64  `json:"committed_at" doc:"Unix ms; -1 without a commit."`
+	GapOffsets    int64  `json:"gap_offsets,omitzero" doc:"The offsets after offset that restores have skipped; absent = 0."`
 }
 
 // Lags calls fn with a group's lag in each live partition of the topics in which it has committed, starting at from. It
@@ -192,10 +193,10 @@ func (q *lagQuery) measureLag(p *PartitionLag, t *store.Topic, k store.LogKey, l
 		start = min(start, l.RemoteLogStartOffset)
 	}
 	unread := max(p.Offset, start)
-	if unread >= l.HighWatermark {
+	p.GapOffsets = l.LeaderEpochs().GapOffsets(unread, l.HighWatermark)
+	if p.LagRecords = l.OffsetsOutsideGaps(unread, l.HighWatermark); p.LagRecords == 0 {
 		return nil
 	}
-	p.LagRecords = l.HighWatermark - unread
 	// Markers and aborted records do not count as time lag. Skip those that the cache knows, and then those that the state
 	// still identifies.
 	at := position{gapKey{q.group, l.ID}, t.Name, k.Partition, unread, o.Offset}

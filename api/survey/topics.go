@@ -65,8 +65,8 @@ func (sc *scan) sumLogs(tx *store.ReadTx, t *store.Topic, sum *topicTotals) erro
 		sum.nextLog = k.Partition + 1
 		sum.purgeFrom = l.DeletedAt
 		sum.Bytes += l.ByteSize
-		sum.Records += l.HighWatermark - max(l.LogStartOffset, l.DisklessStartOffset)
-		sum.written += l.HighWatermark - l.DisklessStartOffset
+		sum.Records += l.OffsetsOutsideGaps(max(l.LogStartOffset, l.DisklessStartOffset), l.HighWatermark)
+		sum.written += l.OffsetsOutsideGaps(l.DisklessStartOffset, l.HighWatermark)
 		return sc.spendRow(), sum.prune.addUnpruned(tx, t, k, l)
 	})
 }

@@ -66,9 +66,9 @@ const stateNotes = { paused: ' `table.enable=true` resumes it.', waiting: ' It s
 
 /** @param {IcebergTable} t @param {number} now by the cluster's clock */
 function lag(t, now) {
-  const behind = t.partitions.filter(p => p.offset < p.end_offset);
+  const behind = t.partitions.filter(p => p.offset + (p.gap_offsets ?? 0) < p.end_offset);
   if (behind.length === 0) return 'none';
-  const offsets = behind.reduce((sum, p) => sum + p.end_offset - p.offset, 0);
+  const offsets = behind.reduce((sum, p) => sum + p.end_offset - p.offset - (p.gap_offsets ?? 0), 0);
   const since = behind.reduce((oldest, p) => Math.min(oldest, p.pending_since), now);
   return `${count(offsets, 'offset')}, of which the oldest has waited ${span(now - since)}`;
 }

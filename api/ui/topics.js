@@ -73,7 +73,8 @@ function summary(t, o) {
   const logs = t.logs.filter(l => l.error === 'NONE'), written = o?.topics?.[0]?.records_written;
   return h('section.card.figures.brief', facts([
     ['Size', size(logs.reduce((sum, l) => sum + l.byte_size, 0))],
-    [t.compacted_since ? 'Offsets' : 'Records', about(logs.reduce((sum, l) => sum + l.high_watermark - l.log_start_offset, 0))],
+    [t.compacted_since ? 'Offsets' : 'Records',
+      about(logs.reduce((sum, l) => sum + l.high_watermark - l.log_start_offset - (l.gap_offsets ?? 0), 0))],
     ['Records/s', o && written !== undefined ? perSecond(written, o.window_ms) : dash], ['Partitions', exact(t.partitions)], ['Retention', retention(t)],
   ]));
 }

@@ -28,11 +28,11 @@
  *   lag_ms: number, estimated: boolean, committed_at: number}} PartitionLag
  * @typedef {{error: string, now_ms: number, summary: Group[], partitions: PartitionLag[],
  *   next: {topic_id: string, partition: number}[]}} GroupLag
- * @typedef {{partition: number, error: string, log_start_offset: number, high_watermark: number,
+ * @typedef {{partition: number, error: string, log_start_offset: number, high_watermark: number, gap_offsets?: number,
  *   byte_size: number, dirty_bytes?: number, compacted_at?: number}} Log
  * @typedef {{error: string, topic_id: string, origin: string, partitions: number, config: Record<string, string>,
  *   topic_name: string, compacted_since?: number, inherited?: string[], logs: Log[]}} Described
- * @typedef {{partition: number, offset: number, end_offset: number, pending_since: number, passed: number, gap_from: number,
+ * @typedef {{partition: number, offset: number, end_offset: number, gap_offsets?: number, pending_since: number, passed: number, gap_from: number,
  *   gap_to: number}} TablePartition
  * @typedef {{catalog: string, database: string, name: string, version: number, behind_since?: number, waiting_erasures?: number,
  *   restored_at?: number, problem?: string, unchecked?: boolean}} TableGlue

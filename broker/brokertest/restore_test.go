@@ -23,6 +23,7 @@ import (
 
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/archive"
+	"github.com/cpnode/cpnode/internal/kafka/recordbatch"
 	"github.com/cpnode/cpnode/internal/kafka/recordbatch/batchtest"
 	"github.com/cpnode/cpnode/internal/net/loopback"
 	"github.com/cpnode/cpnode/objectstore"
@@ -104,6 +105,11 @@ func (r *restorable) restore(to archive.RestoreOptions) int32 {
 	require.NoError(r.t, err)
 	r.start()
 	return r.Node().Lineage().LeaderEpoch
+}
+
+// gapEnd returns the offset at which the latest restore has continued the partition.
+func (r *restorable) gapEnd() int64 {
+	return r.epochEnd(0, -1, r.Node().Lineage().LeaderEpoch-1)[2]
 }
 
 func (r *restorable) ask(request kmsg.Request) kmsg.Response {
@@ -195,7 +201,9 @@ func TestRestoreBeginsALeaderEpoch(t *testing.T) {
 	require.Equal(t, found(0, 5), r.epochEnd(0, 0, 0))
 	epoch := r.restore(to)
 	require.Positive(t, epoch)
-	require.Equal(t, found(epoch, 2), r.listOffset(epoch, -1), "before the epoch has records")
+	gapEnd := r.gapEnd()
+	require.Greater(t, gapEnd, int64(store.MinOffsetGap))
+	require.Equal(t, found(epoch, gapEnd), r.listOffset(epoch, -1), "before the epoch has records")
 	r.write(4)
 
 	metadata := r.ask(&kmsg.MetadataRequest{Version: 12}).(*kmsg.MetadataResponse)
@@ -203,14 +211,16 @@ func TestRestoreBeginsALeaderEpoch(t *testing.T) {
 	described := r.ask(&kmsg.DescribeTopicPartitionsRequest{ResponsePartitionLimit: 1}).(*kmsg.DescribeTopicPartitionsResponse)
 	require.Equal(t, epoch, described.Topics[0].Partitions[0].LeaderEpoch)
 	for timestamp, want := range map[int64][3]int64{
-		-2: found(0, 0), -1: found(epoch, 6), -3: found(epoch, 5), 2: found(0, 1), 3: found(epoch, 2), 99: found(-1, -1),
+		-2: found(0, 0), -1: found(epoch, gapEnd+4), -3: found(epoch, gapEnd+3), 2: found(0, 1), 3: found(epoch, gapEnd),
+		99: found(-1, -1),
 	} {
 		require.Equal(t, want, r.listOffset(-1, timestamp), "timestamp %d", timestamp)
 	}
 	require.Equal(t, refusedWith(kerr.FencedLeaderEpoch), r.listOffset(0, -1))
 	require.Equal(t, refusedWith(kerr.UnknownLeaderEpoch), r.listOffset(epoch+1, -1))
 	for asked, want := range map[int32][3]int64{
-		-1: found(-1, -1), 0: found(0, 2), epoch - 1: found(0, 2), epoch: found(epoch, 6), epoch + 1: found(-1, -1),
+		-1: found(-1, -1), 0: found(0, 2), epoch - 2: found(0, 2), epoch - 1: found(epoch-1, gapEnd),
+		epoch: found(epoch, gapEnd+4), epoch + 1: found(-1, -1),
 	} {
 		require.Equal(t, want, r.epochEnd(0, epoch, asked), "epoch %d", asked)
 	}
@@ -232,7 +242,7 @@ func TestRestoreBeginsALeaderEpoch(t *testing.T) {
 
 func requireFenced(t *testing.T, r *restorable, version int16, epoch int32, leader kmsg.MetadataResponseBroker) {
 	require.Equal(t, kerr.UnknownLeaderEpoch.Code, r.fetch(fetching(version, 5, epoch+1, -1)).ErrorCode)
-	for _, offset := range []int64{5, 6, 7} { // below, at and above the high watermark
+	for _, offset := range []int64{r.gapEnd() + 3, r.gapEnd() + 4, r.gapEnd() + 5} { // below, at and above the high watermark
 		response := r.ask(fetching(version, offset, 0, -1)).(*kmsg.FetchResponse)
 		p := response.Topics[0].Partitions[0]
 		require.Equal(t, kerr.FencedLeaderEpoch.Code, p.ErrorCode)
@@ -247,7 +257,7 @@ func requireFenced(t *testing.T, r *restorable, version int16, epoch int32, lead
 }
 
 func requireDiverging(t *testing.T, r *restorable, epoch int32) {
-	for _, f := range []*kmsg.FetchRequest{fetching(12, 5, epoch, 0), fetching(18, 9, -1, 0), fetching(12, 1, epoch, epoch-1)} {
+	for _, f := range []*kmsg.FetchRequest{fetching(12, 5, epoch, 0), fetching(18, 9, -1, 0), fetching(12, 1, epoch, epoch-2)} {
 		p := r.fetch(f)
 		require.Empty(t, epochsOfBatches(t, p))
 		require.Equal(t, kmsg.FetchResponseTopicPartitionDivergingEpoch{Epoch: 0, EndOffset: 2}, p.DivergingEpoch)
@@ -264,7 +274,7 @@ func TestFetchSessionChecksEpochs(t *testing.T) {
 	r.write(1)
 	var id, requests int32
 	next := func(current, lastFetched int32, named bool) *kmsg.FetchResponse {
-		f := fetching(12, 1, current, lastFetched)
+		f := fetching(12, r.gapEnd()+1, current, lastFetched)
 		f.SessionID, f.SessionEpoch, f.MaxWaitMillis = id, requests, 1
 		if !named {
 			f.Topics = nil
@@ -319,9 +329,12 @@ func TestEpochsOfAMergedRowAndOfAnUndoneRestore(t *testing.T) {
 	r.write(1)
 	require.Equal(t, found(0, 3), r.epochEnd(0, epoch, wrong))
 
-	r.mergeAll(r.fetch(fetching(12, 0, epoch, -1)).RecordBatches)
+	gapEnd := r.gapEnd()
+	before := r.fetch(fetching(12, 0, epoch, -1)).RecordBatches
+	after := r.fetch(fetching(12, gapEnd, epoch, -1)).RecordBatches
+	r.mergeAll(slices.Concat(before[:len(before)-len(after)], recordbatch.AppendGap(nil, gapEnd-3), after))
 	require.Equal(t, []int32{0, 0, 0, epoch}, epochsOfBatches(t, r.fetch(fetching(12, 0, epoch, -1))))
-	require.Equal(t, found(epoch, 3), r.listOffset(epoch, r.sent))
+	require.Equal(t, found(epoch, gapEnd), r.listOffset(epoch, r.sent))
 }
 
 func TestIdempotentProducerSkipsWhatARestoreLost(t *testing.T) {
@@ -345,7 +358,7 @@ func TestIdempotentProducerSkipsWhatARestoreLost(t *testing.T) {
 	require.Equal(t, kerr.OutOfOrderSequenceNumber.Code, twice(skips, 0, 0), "a repeat that is no longer remembered")
 	require.Zero(t, twice(skips, 0, 20))
 	require.EqualValues(t, 6, r.produce(skips, 0, 6).BaseOffset, "a repeat from before the gap")
-	require.EqualValues(t, 9, r.produce(skips, 0, 20).BaseOffset, "a repeat of the batch after it")
+	require.Equal(t, r.gapEnd(), r.produce(skips, 0, 20).BaseOffset, "a repeat of the batch after it")
 	require.Equal(t, kerr.OutOfOrderSequenceNumber.Code, twice(skips, 0, 30), "a second gap")
 	require.Zero(t, twice(bumps, 1, 5), "its epoch began in the lost part")
 	require.Zero(t, r.produce(continues, 0, 1).ErrorCode)
@@ -376,7 +389,7 @@ func TestReadOnlyClusterRefusesProduce(t *testing.T) {
 	require.NoError(t, member.CommitUncommittedOffsets(within(t, 30*time.Second)))
 }
 
-// The new records reach beyond the consumers' positions before these return, so only the epoch shows the truncation.
+// The consumers' positions are in the offset gap, and the running producer's sequence is ahead of the restored state.
 // It also runs with -short, as the mutation tests do.
 func TestRunningClientsSkipNoRecordAfterARestore(t *testing.T) {
 	t.Parallel()

@@ -145,11 +145,9 @@ func TestRestoreAndRecoverSayWhatTheOwnerMeans(t *testing.T) {
 		r := cpnode(t, "restore", file, "--data-dir", dir, "--node-id", "a", storeFlag, flag)
 		require.Equal(t, exitOK, r.code, r.stderr)
 		require.Equal(t, flag != "--read-only", strings.Contains(r.stderr, "accepts writes, but archives nothing and deletes no objects"))
-		require.Equal(t, flag != "--read-only", strings.Contains(r.stderr, ownOffsetsWarning))
 		serve(dir, func(_ *server.Server, endpoint string) {
 			require.Contains(t, cpnode(t, "cluster", "status", endpoint).stdout, status)
 			require.Contains(t, cpnode(t, "check", "--objects", "--delete", "--yes", endpoint, storeFlag).stderr, "deletes nothing")
-			require.Equal(t, flag == "--read-only", strings.Contains(cpnode(t, "archive", "claim", endpoint).stderr, ownOffsetsWarning))
 		})
 	}
 }

@@ -117,7 +117,6 @@ func TestFailoverEndsTheOldClusterLater(t *testing.T) {
 
 	said := typing(t, exitOK, "", restoreLine(t, copied))
 	require.Contains(t, said, "the old cluster "+id+" was NOT ended")
-	require.Contains(t, said, ownOffsetsWarning)
 	runSteps(t, []step{
 		{exitOK, "", "archive status" + atCopy, `(?s)^claim 1: .*replaced here.*claim 2: .*\(owner\)`},
 		{exitFailed, "", "archive end --yes" + atCopy, "may be the cluster that you have failed over to"},

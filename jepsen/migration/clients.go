@@ -150,12 +150,7 @@ func (m *migration) read(ctx context.Context, addrs []string) (log []record) {
 	defer cancel()
 	client := connect(addrs, kgo.ConsumeTopics(m.topic), kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords())
 	defer client.Close()
-	unread := map[int32]int64{}
-	must.Retry(ctx, "the end offsets", func() {
-		ends := must.Get(kadm.NewClient(client).ListEndOffsets(ctx, m.topic))
-		must.Do(ends.Error())
-		ends.Each(func(end kadm.ListedOffset) { unread[end.Partition] = end.Offset })
-	})
+	unread := kafka.RecordEnds(ctx, client, m.topic, kadm.NewClient(client).ListEndOffsets)
 	for len(unread) > 0 {
 		must.Hold(ctx.Err() == nil, "%s: these partitions cannot be read to their ends: %v", SidesDiffer, unread)
 		client.PollFetches(ctx).EachRecord(func(r *kgo.Record) {

@@ -32,16 +32,11 @@ func randomUpdate(number int64) *kgo.Record {
 	return r
 }
 
-// readUpdates adds to held the acknowledged updates that a cluster has or has replaced. That must be all below its high watermark.
+// readUpdates adds to held the acknowledged updates that a cluster has or has replaced. That must be all up to its last record.
 func readUpdates(ctx context.Context, g *generation, acks *ledger, held map[item]bool) {
 	client := newKafkaClient(g.KafkaAddrs(), kgo.ConsumeTopics(compactedTopic))
 	defer client.Close()
-	var end int64
-	must.Retry(ctx, "the end offset", func() {
-		ends := must.Get(kadm.NewClient(client).ListEndOffsets(ctx, compactedTopic))
-		must.Do(ends.Error())
-		end = ends[compactedTopic][0].Offset
-	})
+	end := kafka.RecordEnds(ctx, client, compactedTopic, kadm.NewClient(client).ListEndOffsets)[0]
 	last := map[string]item{}
 	for next := int64(0); next < end; {
 		fetches := client.PollFetches(ctx)

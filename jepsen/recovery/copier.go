@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/cpnode/cpnode/jepsen/kafka"
 	"github.com/cpnode/cpnode/server/localcluster"
 	"github.com/cpnode/cpnode/test/framework/must"
 )
@@ -86,14 +87,29 @@ func checkCopies(ctx context.Context, g *generation, held map[item]bool) int {
 		must.Do(offsets.Error())
 	})
 	unseen := map[string]bool{}
+	type position struct {
+		partition int32
+		offset    int64
+	}
+	inputs := map[position]bool{}
+	var ends [partitions]int64 // of the records below the group's offsets
 	for i := range held {
+		if i.kind == kindRecord {
+			inputs[position{i.partition, i.offset}] = true
+		}
 		if i.kind == kindRecord && i.offset < offsets[keptTopic][i.partition].At {
 			unseen[outputOf(i)] = true
+			ends[i.partition] = max(ends[i.partition], i.offset+1)
 		}
 	}
-	var total int
-	offsets.Each(func(o kadm.OffsetResponse) { total += int(max(o.At, 0)) })
-	must.Hold(len(unseen) == total, "%s: the offsets sum up to %d, and %d records lie below them", offsetAhead, total, len(unseen))
+	total := len(unseen)
+	committed := map[int32]int64{}
+	offsets.Each(func(o kadm.OffsetResponse) { committed[o.Partition] = max(o.At, 0) })
+	for p, offset := range kafka.BeforeGaps(ctx, client, keptTopic, committed) {
+		// After the gap of an earlier restore, the group's offset has a record, and the offset before has none.
+		isAtRecord := offset == ends[p] || inputs[position{p, offset}]
+		must.Hold(isAtRecord, "%s: partition %d is at %d, and the records below end at %d", offsetAhead, p, offset, ends[p])
+	}
 	for _, output := range readOutputs(ctx, client) {
 		must.Hold(unseen[output], "%s: %s", copyStray, output)
 		delete(unseen, output)
@@ -106,14 +122,10 @@ func checkCopies(ctx context.Context, g *generation, held map[item]bool) int {
 
 // readOutputs returns all that are committed. There is one producer, so they lie below the last stable offsets.
 func readOutputs(ctx context.Context, client *kgo.Client) (outputs []string) {
-	var ends kadm.ListedOffsets
-	must.Retry(ctx, "the offsets of "+copiedTopic, func() {
-		ends = must.Get(kadm.NewClient(client).ListCommittedOffsets(ctx, copiedTopic))
-		must.Do(ends.Error())
-	})
+	ends := kafka.RecordEnds(ctx, client, copiedTopic, kadm.NewClient(client).ListCommittedOffsets)
 	var next [partitions]int64
 	for p := range int32(partitions) {
-		for end := ends[copiedTopic][p].Offset; next[p] < end; {
+		for end := ends[p]; next[p] < end; {
 			fetches := client.PollFetches(ctx)
 			must.Hold(ctx.Err() == nil, "topic %s can be read up to offset %d of %d: %w", copiedTopic, next[p], end, fetches.Err())
 			for r := range fetches.RecordsAll() {

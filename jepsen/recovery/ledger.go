@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/cpnode/cpnode/jepsen/kafka"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/server/localcluster"
 	"github.com/cpnode/cpnode/test/framework/must"
@@ -138,18 +139,14 @@ func readAll(ctx context.Context, g *generation, acks *ledger) map[item]bool {
 }
 
 func readRecords(ctx context.Context, client *kgo.Client) map[item]bool {
-	var total int
-	must.Retry(ctx, "the end offsets", func() {
-		ends := must.Get(kadm.NewClient(client).ListEndOffsets(ctx, keptTopic))
-		must.Do(ends.Error())
-		total = 0
-		ends.Each(func(o kadm.ListedOffset) { total += int(o.Offset) })
-	})
 	held := map[item]bool{}
-	for len(held) < total {
-		fetches := client.PollFetches(ctx)
-		must.Hold(ctx.Err() == nil, "only %d of %d records can be read: %w", len(held), total, fetches.Err())
-		fetches.EachRecord(func(r *kgo.Record) { held[recordItem(r)] = true })
+	var next [partitions]int64
+	for p, end := range kafka.RecordEnds(ctx, client, keptTopic, kadm.NewClient(client).ListEndOffsets) {
+		for next[p] < end {
+			fetches := client.PollFetches(ctx)
+			must.Hold(ctx.Err() == nil, "partition %d can be read up to offset %d of %d: %w", p, next[p], end, fetches.Err())
+			fetches.EachRecord(func(r *kgo.Record) { held[recordItem(r)], next[r.Partition] = true, r.Offset+1 })
+		}
 	}
 	return held
 }

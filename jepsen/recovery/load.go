@@ -139,9 +139,10 @@ func (l *load) produce(acks *ledger, pause time.Duration, next func(number int64
 
 // commitOffsets takes a new group each time, so that a commit which arrives late overwrites nothing.
 func (l *load) commitOffsets(acks *ledger) {
+	const aboveGaps = 1 << 50 // a restore moves an offset that is in its gap
 	admin := kadm.NewClient(l.client())
 	l.every(200*time.Millisecond, func() {
-		n, sent, offsets := acks.number(), time.Now(), kadm.Offsets{}
+		n, sent, offsets := aboveGaps+acks.number(), time.Now(), kadm.Offsets{}
 		group := fmt.Sprint("group-", n)
 		offsets.AddOffset(keptTopic, 0, n, -1)
 		if admin.CommitAllOffsets(l.ctx, group, offsets) == nil {

@@ -94,14 +94,13 @@ func readCommitted(ctx context.Context, g *generation, acks *ledger, held map[it
 	client := newKafkaClient(g.KafkaAddrs(), kgo.ConsumeTopics(transactionalTopic), kgo.FetchIsolationLevel(kgo.ReadCommitted()),
 		kgo.KeepControlRecords())
 	defer client.Close()
-	var start, end int64
+	admin := kadm.NewClient(client)
+	end := kafka.RecordEnds(ctx, client, transactionalTopic, admin.ListCommittedOffsets)[0]
+	var start int64
 	must.Retry(ctx, "the offsets of "+transactionalTopic, func() {
-		admin := kadm.NewClient(client)
-		starts, ends := must.Get(admin.ListStartOffsets(ctx, transactionalTopic)),
-			must.Get(admin.ListCommittedOffsets(ctx, transactionalTopic))
+		starts := must.Get(admin.ListStartOffsets(ctx, transactionalTopic))
 		must.Do(starts.Error())
-		must.Do(ends.Error())
-		start, end = starts[transactionalTopic][0].Offset, ends[transactionalTopic][0].Offset
+		start = starts[transactionalTopic][0].Offset
 	})
 	for next := start; next < end; {
 		fetches := client.PollFetches(ctx)

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/cpnode/cpnode/internal/base/sleep"
+	"github.com/cpnode/cpnode/jepsen/kafka"
 	"github.com/cpnode/cpnode/server/localcluster"
 	"github.com/cpnode/cpnode/test/framework/must"
 )
@@ -175,6 +176,7 @@ func (c *clients) highWatermarks(ctx context.Context) map[int32]int64 {
 func (c *clients) consumeTo(ctx context.Context, ends map[int32]int64) {
 	ctx, cancel := context.WithTimeout(ctx, localcluster.Patience)
 	defer cancel()
+	ends = kafka.BeforeGaps(ctx, c.producer, topic, ends)
 	for !covers(c.next, ends) {
 		fetches := c.consumer.PollFetches(ctx)
 		must.Hold(ctx.Err() == nil, "the consumer is at %v, and does not reach %v", c.next, ends)

@@ -76,7 +76,7 @@ func (s *scenario) restoreBackup(ctx context.Context) {
 // claim demands that a cluster leaves the folder as it is while it has a backlog, and then makes it the owner.
 func (s *scenario) claim(ctx context.Context, before paths) {
 	must.Await(ctx, "a backlog", func() bool {
-		return slices.ContainsFunc(s.describe(ctx).Partitions, func(p ops.TablePartition) bool { return p.EndOffset-p.Offset > 50 })
+		return slices.ContainsFunc(s.describe(ctx).Partitions, func(p ops.TablePartition) bool { return p.PendingOffsets() > 50 })
 	})
 	if now := s.files.list(ctx); !maps.Equal(now, before) {
 		s.violations.Add(NotOwner, "the folder had %d files, and has %d", len(before), len(now))

@@ -17,12 +17,14 @@ func NextLeaderEpoch(used int32, now time.Time) int32 {
 
 // beginLineage prepares a restored or recovered state for its new cluster. It raises the state to a feature level that this release
 // serves, records the lineage (the row that says where the state came from, and who owns the archive), fences the former brokers,
-// begins a new Kafka leader epoch, fences transactions, and empties the consumer groups. It writes to the state directly, without log
-// entries, because the other nodes join empty and receive this state.
+// begins a new Kafka leader epoch with an offset gap, fences transactions, and empties the consumer groups. It writes to the state
+// directly, without log entries, because the other nodes join empty and receive this state.
 //
 // lineage is nil unless the caller has determined who owns the object store prefix. Otherwise the first leader
-// determines that from origin.
-func beginLineage(s *store.Store, lineage *store.Lineage, origin store.RestoreOrigin) (raised ops.FeatureLevelRaised, err error) {
+// determines that from origin. gaps is nil for a read-only restore, which assigns no offsets.
+func beginLineage(
+	s *store.Store, lineage *store.Lineage, origin store.RestoreOrigin, gaps *gapSizer,
+) (raised ops.FeatureLevelRaised, err error) {
 	err = s.Update(func(tx *store.WriteTx) (err error) {
 		if raised, err = ops.RaiseRestoredState(tx); err != nil {
 			return err
@@ -43,8 +45,15 @@ func beginLineage(s *store.Store, lineage *store.Lineage, origin store.RestoreOr
 	}); err != nil {
 		return raised, err
 	}
-	// This follows the new leader epoch, because the transaction markers must belong to it: the lost part of the log had
-	// other records at their offsets.
+	if gaps != nil {
+		if err := inSteps(s, gaps.appendGaps); err != nil {
+			return raised, err
+		}
+	}
+	if err := inSteps(s, moveGroups); err != nil {
+		return raised, err
+	}
+	// This follows the new leader epoch and the gaps, because the transaction markers must not get the offsets of lost records.
 	if err := inSteps(s, func(tx *store.WriteTx, from string) (*string, error) {
 		return ops.FenceTransactions(tx, from, rowsPerStep)
 	}); err != nil {

@@ -44,14 +44,14 @@ func formerState(t *testing.T, level uint64, rows int, idle uint64) *store.Store
 }
 
 func mustBeginLineage(t *testing.T, s *store.Store, origin store.RestoreOrigin) {
-	_, err := beginLineage(s, nil, origin)
+	_, err := beginLineage(s, nil, origin, nil)
 	require.NoError(t, err)
 }
 
 func TestRestoreRaisesAnOldStateToTheServedLevel(t *testing.T) {
 	for level := uint64(1); level <= ops.FeatureLevel; level++ {
 		s := formerState(t, level, 1, 0)
-		raised, err := beginLineage(s, nil, store.RestoreOrigin{Backup: true})
+		raised, err := beginLineage(s, nil, store.RestoreOrigin{Backup: true}, nil)
 		require.NoError(t, err)
 		require.Equal(t, ops.FeatureLevelRaised{From: level, To: max(level, ops.PreviousFeatureLevel)}, raised)
 		require.NoError(t, s.View(func(tx *store.ReadTx) error {

@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 
 	"github.com/hashicorp/go-hclog"
@@ -62,7 +63,9 @@ type RecoverMember struct {
 //
 // The error is raftlog.ErrLocked while the node is running, ErrNotDataDir, raftlog.ErrDamaged, raftlog.ErrLost,
 // store.ErrCorrupt (also if node.json marks the state as corrupt), or describes invalid peers.
-func Recover(ctx context.Context, child store.Child, dir string, peers []peer.Peer, dryRun bool) (r RecoverReport, err error) {
+func Recover(
+	ctx context.Context, child store.Child, dir string, peers []peer.Peer, dryRun bool, gap GapOptions,
+) (r RecoverReport, err error) {
 	id, lock, err := lockStopped(dir)
 	if err != nil {
 		return r, err
@@ -89,7 +92,7 @@ func Recover(ctx context.Context, child store.Child, dir string, peers []peer.Pe
 	if err := next.Save(dir); err != nil {
 		return r, err
 	}
-	doubt, err := rewriteMembers(child, dir, &r, next.Cluster, servers)
+	doubt, err := rewriteMembers(child, dir, &r, next.Cluster, servers, gap)
 	if err == nil {
 		next.Doubt = doubt
 		err = next.Save(dir)
@@ -209,7 +212,7 @@ func recoveredIdentity(id *Identity, members []RecoverMember, peers []peer.Peer)
 // rewriteMembers applies the whole log to the state, and takes a snapshot whose configuration is servers, after which
 // the log is empty. It returns the rollback note for the resulting state.
 func rewriteMembers(
-	child store.Child, dir string, r *RecoverReport, cluster peer.ClusterID, servers []raft.Server,
+	child store.Child, dir string, r *RecoverReport, cluster peer.ClusterID, servers []raft.Server, gap GapOptions,
 ) (doubt *store.TierDoubt, err error) {
 	state, err := store.Open(filepath.Join(dir, StateFile), store.Options{Child: child, Sync: store.SyncInterval})
 	if err != nil {
@@ -242,7 +245,11 @@ func rewriteMembers(
 		return nil, err
 	}
 	origin := store.RestoreOrigin{ClusterID: formerCluster.String(), Term: r.LastTerm, Index: r.LastIndex}
-	raised, err := beginLineage(state, nil, origin)
+	gaps, err := recoveredGaps(state, gap, dir)
+	if err != nil {
+		return nil, err
+	}
+	raised, err := beginLineage(state, nil, origin, gaps)
 	if err != nil {
 		return nil, err
 	}
@@ -255,6 +262,16 @@ func rewriteMembers(
 		return err
 	})
 	return doubt, err
+}
+
+// recoveredGaps measures the offset gaps of a recovered state, with a temporary work directory in dir.
+func recoveredGaps(state *store.Store, gap GapOptions, dir string) (*gapSizer, error) {
+	work := filepath.Join(dir, workDir)
+	if err := os.MkdirAll(work, 0o700); err != nil { // an interrupted recovery may have left the directory
+		return nil, err
+	}
+	gaps, err := newGapSizer(state, gap, work)
+	return gaps, errors.Join(err, os.RemoveAll(work))
 }
 
 // forceConfiguration runs raft.RecoverCluster, which replays the log and takes a snapshot with the given members.

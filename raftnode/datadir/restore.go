@@ -37,14 +37,14 @@ type RestoreReport struct {
 //
 // dir is created, or must be empty. After an error, what was written to it is removed. The errors include ErrNotEmpty,
 // raftlog.ErrLocked, and store.ErrStream or store.ErrSchema for an unusable backup.
-func Restore(from io.Reader, dir string, self peer.Peer) (RestoreReport, error) {
-	return RestoreFrom(backup{Reader: from}, dir, self)
+func Restore(from io.Reader, dir string, self peer.Peer, gap GapOptions) (RestoreReport, error) {
+	return RestoreFrom(backup{Reader: from}, dir, self, gap)
 }
 
 // RestoreReadOnly is like Restore, for a cluster that serves only consumers and changes nothing in the object store.
 // owner is the ID of the cluster that owns the prefix; if it is empty, the backup's cluster is assumed.
 func RestoreReadOnly(from io.Reader, dir string, self peer.Peer, owner string) (RestoreReport, error) {
-	return RestoreFrom(backup{from, true, owner}, dir, self)
+	return RestoreFrom(backup{from, true, owner}, dir, self, GapOptions{})
 }
 
 // Origin supplies the state that RestoreFrom restores.
@@ -75,7 +75,7 @@ func (backup) Installed(*Sending) error { return nil }
 const workDir = "restoring"
 
 // RestoreFrom is like Restore, but obtains the state from origin.
-func RestoreFrom(origin Origin, dir string, self peer.Peer) (r RestoreReport, err error) {
+func RestoreFrom(origin Origin, dir string, self peer.Peer, gap GapOptions) (r RestoreReport, err error) {
 	if !peer.ValidNodeID(self.ID) {
 		return r, fmt.Errorf("%q is not a valid node id", self.ID)
 	}
@@ -93,7 +93,7 @@ func RestoreFrom(origin Origin, dir string, self peer.Peer) (r RestoreReport, er
 	if err := checkEmpty(dir); err != nil {
 		return r, err
 	}
-	if r, err = restoreInto(origin, dir, self); err != nil {
+	if r, err = restoreInto(origin, dir, self, gap); err != nil {
 		return r, errors.Join(err, removeContents(dir))
 	}
 	return r, nil
@@ -115,7 +115,7 @@ func removeKilledRestore(dir string) (err error) {
 
 // restoreInto creates the state, the log and the identity in an empty, locked directory. The identity is written last,
 // so that a node can never start on a partial restore.
-func restoreInto(origin Origin, dir string, self peer.Peer) (r RestoreReport, err error) {
+func restoreInto(origin Origin, dir string, self peer.Peer, gap GapOptions) (r RestoreReport, err error) {
 	id := Identity{Format: identityFormat, NodeID: self.ID, Joined: true}
 	rand.Read(id.Instance[:]) // never fails
 	id.Form([]Member{{self, id.Instance}})
@@ -123,7 +123,7 @@ func restoreInto(origin Origin, dir string, self peer.Peer) (r RestoreReport, er
 	if err := os.Mkdir(work, 0o700); err != nil {
 		return r, err
 	}
-	m, raised, err := restoreState(origin, dir, &id, self.Addr)
+	m, raised, err := restoreState(origin, dir, &id, self.Addr, gap)
 	if err != nil {
 		return r, err
 	}
@@ -146,7 +146,9 @@ func raisedFrom(raised ops.FeatureLevelRaised) uint64 {
 
 // restoreState creates the new cluster's state file, and records the rollback in id.Doubt. It returns the metadata of the state as
 // it was received, with the new cluster ID.
-func restoreState(origin Origin, dir string, id *Identity, addr string) (m store.Meta, raised ops.FeatureLevelRaised, err error) {
+func restoreState(
+	origin Origin, dir string, id *Identity, addr string, gap GapOptions,
+) (m store.Meta, raised ops.FeatureLevelRaised, err error) {
 	s, err := store.Open(filepath.Join(dir, StateFile), store.Options{})
 	if err != nil {
 		return m, raised, err
@@ -168,10 +170,18 @@ func restoreState(origin Origin, dir string, id *Identity, addr string) (m store
 		if err != nil {
 			return err
 		}
-		if raised, err = beginLineage(s, lineage, store.RestoreOrigin{Backup: true}); err != nil {
+		file, _ := origin.(backup)
+		isReadOnly := file.readOnly || (lineage != nil && lineage.Archive == store.ArchiveReadOnly)
+		var gaps *gapSizer
+		if !isReadOnly {
+			if gaps, err = newGapSizer(s, gap, filepath.Join(dir, workDir)); err != nil {
+				return err
+			}
+		}
+		if raised, err = beginLineage(s, lineage, store.RestoreOrigin{Backup: true}, gaps); err != nil {
 			return err
 		}
-		if file, ok := origin.(backup); ok && file.readOnly {
+		if file.readOnly {
 			return makeReadOnly(s, cmp.Or(file.owner, former.String()))
 		}
 		return nil

@@ -7,7 +7,7 @@ import (
 )
 
 // A restore or recovery rolls the state back, while remote storage still lists the segments that were consolidated
-// since. New records reuse those offsets, and the pruner would delete them as already consolidated. To prevent that,
+// since. The pruner would delete the rows at those offsets as already consolidated, although they differ. To prevent that,
 // both leave a rollback note (store.TierDoubt) in node.json. Joining nodes copy it, and leaders apply it until it is in
 // the replicated state.
 

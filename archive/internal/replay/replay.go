@@ -133,6 +133,8 @@ type Replayer struct {
 	Observe func(*store.ReadTx) error
 	// BeforeMerge, if set, is called with the data of each merge-batches entry, and the state before the entry.
 	BeforeMerge func(_ *store.ReadTx, entry []byte) error
+	// BeforePurge, if set, is called with the state before each purge-deleted-logs entry.
+	BeforePurge func(*store.ReadTx) error
 	// observesEach makes every entry a separate batch, so that Observe sees every state.
 	observesEach bool
 }
@@ -288,6 +290,12 @@ func (r *Replayer) ApplySegment(at layout.Location, s layout.Segment, content []
 			}
 			batch = batch[:0]
 		}
+		if r.BeforePurge != nil && opOf(entry) == "purge-deleted-logs" {
+			if err := r.showPurge(batch); err != nil {
+				return err
+			}
+			batch = batch[:0]
+		}
 		r.Last = entry.Index
 		if entry.Type == raft.LogCommand || entry.Type == raft.LogConfiguration {
 			batch = append(batch, entry)
@@ -337,6 +345,14 @@ func (r *Replayer) showMerge(preceding []*raft.Log, merge *raft.Log) error {
 		return err
 	}
 	return r.State.View(func(tx *store.ReadTx) error { return r.BeforeMerge(tx, merge.Data) })
+}
+
+// showPurge applies the entries that precede a purge, and calls BeforePurge.
+func (r *Replayer) showPurge(preceding []*raft.Log) error {
+	if err := r.apply(preceding); err != nil {
+		return err
+	}
+	return r.State.View(r.BeforePurge)
 }
 
 // timeOf returns the time of an entry, or 0 if the replay does not select by time. Decoding errors are ignored here, because applying such

@@ -8,7 +8,7 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// Compaction covers the offsets of removed records with empty batches. Responses leave them out: given only those,
+// Compaction and restores cover offsets without records with empty batches. Responses leave them out: given only those,
 // librdkafka doubles its fetch size until it reports an error, and kafkajs does not move. One is sent where nothing
 // readable follows, since Kafka Streams and Connect wait until their position has reached the end.
 
@@ -28,7 +28,7 @@ func (b placedBatch) empty() bool { return len(b.Batch) == recordbatch.HeaderByt
 
 // mayBeEmpty is true for every row that has only empty batches, and for few others.
 func (r row) mayBeEmpty() bool {
-	return r.BatchMaxTimestamp == 0 && r.ByteSize%recordbatch.HeaderBytes == 0
+	return r.BatchMaxTimestamp <= 0 && r.ByteSize%recordbatch.HeaderBytes == 0
 }
 
 // noteGap records an empty batch that was read at the offset from.

@@ -21,6 +21,8 @@ type FileOptions struct {
 	// ReadOnly makes a cluster that serves only consumers. Owner is the cluster that owns the prefix, if that is known.
 	ReadOnly bool
 	Owner    string
+	// Gap adjusts the offset gaps. A read-only cluster has none.
+	Gap datadir.GapOptions
 	// Show is told how many bytes of the file have been read.
 	Show func(done, total int64)
 }
@@ -40,7 +42,7 @@ func FromFile(file, dir string, self raftnode.Peer, o FileOptions) (report raftn
 	if o.ReadOnly {
 		report, err = datadir.RestoreReadOnly(stream, dir, self, o.Owner)
 	} else {
-		report, err = raftnode.RestoreDir(stream, dir, self)
+		report, err = datadir.Restore(stream, dir, self, o.Gap)
 	}
 	if errors.Is(err, store.ErrStream) {
 		return report, fmt.Errorf("%s cannot be restored: %w", file, err)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"github.com/cpnode/cpnode/jepsen/kafka"
 	"github.com/cpnode/cpnode/test/framework/must"
 )
 
@@ -71,7 +72,22 @@ func (a *actor) changeOffset(ctx context.Context, r *register) {
 	}
 }
 
-func metadataOf(offset int64) string { return fmt.Sprint("at ", offset) }
+const metadataFormat = "at %d"
+
+func metadataOf(offset int64) string { return fmt.Sprintf(metadataFormat, offset) }
+
+// offsetBeforeRestore returns the offset that was committed, if the restore has moved that offset from inside its gap to the gap's end.
+// Otherwise it returns the offset unchanged.
+func (a *actor) offsetBeforeRestore(ctx context.Context, p partition, got kadm.Offset) int64 {
+	var committed int64
+	if _, err := fmt.Sscanf(got.Metadata, metadataFormat, &committed); err != nil || committed >= got.At {
+		return got.At
+	}
+	if gapStart := kafka.BeforeGaps(ctx, a.direct, p.Name, map[int32]int64{p.index: got.At})[p.index]; committed < gapStart {
+		return got.At
+	}
+	return committed
+}
 
 func (a *actor) checkOffset(ctx context.Context, r *register) (offset int64) {
 	fetched := must.Get(a.admin.FetchOffsets(ctx, r.group))
@@ -80,6 +96,7 @@ func (a *actor) checkOffset(ctx context.Context, r *register) (offset int64) {
 	if !found {
 		got.At = noOffset
 	}
+	got.At = a.offsetBeforeRestore(ctx, r.log, got.Offset)
 	switch {
 	case got.At != noOffset && got.Metadata != metadataOf(got.At):
 		a.observer.Fail("an offset has the metadata of another: group %s has %+v", r.group, got)

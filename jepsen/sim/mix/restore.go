@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/cpnode/cpnode/jepsen/compaction/verify"
+	"github.com/cpnode/cpnode/store"
 	"github.com/cpnode/cpnode/test/framework/must"
 )
 
@@ -37,7 +38,7 @@ func (m *Mix) AfterRestore(ctx context.Context, site Site) {
 		insist(ctx, "the end of "+p.String(), func(ctx context.Context) { restored = auditor.listEnd(ctx, p, false) })
 		g.read("the truncation of "+p.String(), func(a *actor, ctx context.Context) {
 			<-a.settled.Done() // so that the log has grown
-			a.checkTruncation(ctx, p, kept, restored)
+			a.checkTruncation(ctx, p, kept, restored-store.MinOffsetGap)
 		})
 	}
 	m.ledger.check()
@@ -74,7 +75,7 @@ func (l *ledger) keepPrefix(p partition) (end int64) {
 	return end
 }
 
-// checkTruncation asks where the epoch before the disaster ends. Consumers rewind to there, so a later offset would hide new records.
+// checkTruncation asks where the epoch before the disaster ends. A later offset would hide from consumers that they have read lost records.
 func (a *actor) checkTruncation(ctx context.Context, p partition, keptEnd, restoredEnd int64) {
 	asked := kmsg.NewOffsetForLeaderEpochRequestTopicPartition()
 	asked.Partition = p.index

@@ -66,9 +66,9 @@ func beginningOf(job *Job) (skipped int64, _ missed.Beginning) {
 	wasEmpty := true
 	for _, p := range job.Table.Partitions {
 		// p.Passed counts the offsets deleted or compacted after the table was created.
-		skipped += max(p.Offset-p.Passed, 0)
+		skipped += max(p.Offset-p.Passed-p.LeaderEpochs.GapOffsets(0, p.Offset), 0)
 		hasOnlyLaterRecords := job.Table.CreatedAt != 0 && p.PendingSince >= job.Table.CreatedAt
-		wasEmpty = wasEmpty && (p.Offset == p.EndOffset || hasOnlyLaterRecords)
+		wasEmpty = wasEmpty && (p.PendingOffsets() == 0 || hasOnlyLaterRecords)
 	}
 	switch {
 	case skipped == 0 || !job.Schema.IsKeyed:

@@ -9,6 +9,7 @@ import (
 
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/store"
 )
 
 // A key has records in several partitions after partitions were added, and also after the key's schema has changed, because producers
@@ -85,6 +86,7 @@ func (u *upserts) overlap(ctx context.Context) ([]*cursor, error) {
 	}
 	oldest := slices.MinFunc(u.rows, func(a, b row) int { return cmp.Compare(a.timestampMs, b.timestampMs) })
 	var cursors []*cursor
+	var epochs []store.LeaderEpochs // of each cursor
 	for some := range slices.Chunk(partitions, fetchPartitions) {
 		request := &ops.ListOffsetsRequest{}
 		for _, p := range some {
@@ -99,11 +101,12 @@ func (u *upserts) overlap(ctx context.Context) ([]*cursor, error) {
 			if p := some[i]; found.Offset >= 0 && found.Offset < p.Offset {
 				at := ops.TableRange{Partition: p.Partition, To: found.Offset}
 				cursors = append(cursors, &cursor{TableRange: at, topic: u.Table.TopicID, end: p.Offset})
+				epochs = append(epochs, p.LeaderEpochs)
 			}
 		}
 	}
-	for _, c := range cursors {
-		c.To = max(c.To, c.end-int64(maxLookBack/len(cursors)))
+	for i, c := range cursors {
+		c.To = max(c.To, epochs[i].OffsetBefore(c.end, int64(maxLookBack/len(cursors))))
 	}
 	return cursors, nil
 }

@@ -18,6 +18,11 @@ func TestLedgerRejectsAReusedOrSkippedOffset(t *testing.T) {
 	t.Parallel()
 	require.Equal(t, reasonRecordsDiffer, reasonOf(twoRecords(t).acknowledge(1, 1, 10)))
 	require.Equal(t, reasonRecordsDiffer, reasonOf(twoRecords(t).acknowledge(1, 3, 10)))
+	restored := twoRecords(t)
+	restored.expectGaps()
+	require.Equal(t, reasonRecordsDiffer, reasonOf(restored.acknowledge(1, 2, 10)))
+	require.NoError(t, restored.acknowledge(1, 1<<21, 10))
+	require.Equal(t, reasonRecordsDiffer, reasonOf(restored.acknowledge(1, 1<<22, 11)))
 }
 
 func TestReplayRejectsEveryKindOfWrongRecord(t *testing.T) {

@@ -2,8 +2,12 @@ package acceptance
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"math/rand/v2"
+	"slices"
+
+	"github.com/cpnode/cpnode/store"
 )
 
 const (
@@ -24,23 +28,45 @@ func valueOf(serial uint64) []byte {
 	return value
 }
 
-// ledger has the serial number of each acknowledged record of a topic, by partition and offset. The test is the only producer and is
-// idempotent, so the topic must contain exactly these records, without gaps.
-type ledger [partitions][]uint64
+// ledger has each acknowledged record of a topic, by partition. The test is the only producer and is idempotent, so the topic must
+// contain exactly these records, at consecutive offsets except for the offset gap of each restore.
+type ledger [partitions]struct {
+	records  []ledgerRecord // by offset
+	end      int64          // the offset after the last record
+	restored bool           // the cluster was restored after the last record
+}
+
+type ledgerRecord struct {
+	offset int64
+	serial uint64
+}
 
 func (l *ledger) count() (records int) {
-	for _, serials := range l {
-		records += len(serials)
+	for i := range l {
+		records += len(l[i].records)
 	}
 	return records
 }
 
+// expectGaps records that the cluster was restored, so that the next record of each partition must follow an offset gap.
+func (l *ledger) expectGaps() {
+	for i := range l {
+		l[i].restored = true
+	}
+}
+
 // acknowledge adds a record. A lower offset than expected means that earlier records were lost, and a higher one means duplicates.
 func (l *ledger) acknowledge(partition int32, offset int64, serial uint64) error {
-	if expected := int64(len(l[partition])); offset != expected {
-		return failf(reasonRecordsDiffer, "partition %d: a new record got offset %d instead of %d", partition, offset, expected)
+	p := &l[partition]
+	switch {
+	case p.restored && offset-p.end < store.MinOffsetGap:
+		return failf(reasonRecordsDiffer, "partition %d: a new record got offset %d, without a gap after %d", partition, offset, p.end)
+	case !p.restored && offset != p.end:
+		return failf(reasonRecordsDiffer, "partition %d: a new record got offset %d instead of %d", partition, offset, p.end)
 	}
-	l[partition] = append(l[partition], serial)
+	p.records = append(p.records, ledgerRecord{offset, serial})
+	p.end = offset + 1
+	p.restored = false
 	return nil
 }
 
@@ -49,23 +75,28 @@ func (l *ledger) contains(partition int32, offset int64, value []byte) bool {
 	if partition < 0 || partition >= partitions {
 		return false
 	}
-	serials := l[partition]
-	return offset >= 0 && offset < int64(len(serials)) && bytes.Equal(value, valueOf(serials[offset]))
+	records := l[partition].records
+	i, found := slices.BinarySearchFunc(records, offset, func(r ledgerRecord, offset int64) int { return cmp.Compare(r.offset, offset) })
+	return found && bytes.Equal(value, valueOf(records[i].serial))
 }
 
 // replay compares the records that a consumer receives with a ledger.
 type replay struct {
-	ledger *ledger
-	next   [partitions]int64
+	ledger    *ledger
+	delivered [partitions]int // the number of records
 }
 
 func (r *replay) add(partition int32, offset int64, value []byte) error {
 	if !r.ledger.contains(partition, offset, value) {
 		return failf(reasonRecordsDiffer, "partition %d, offset %d: the record is not the one that was acknowledged", partition, offset)
 	}
-	if offset != r.next[partition] {
-		return failf(reasonRecordsDiffer, "partition %d: offset %d was delivered instead of %d", partition, offset, r.next[partition])
+	expected := r.ledger[partition].end
+	if unread := r.ledger[partition].records[r.delivered[partition]:]; len(unread) > 0 {
+		expected = unread[0].offset
 	}
-	r.next[partition]++
+	if offset != expected {
+		return failf(reasonRecordsDiffer, "partition %d: offset %d was delivered instead of %d", partition, offset, expected)
+	}
+	r.delivered[partition]++
 	return nil
 }

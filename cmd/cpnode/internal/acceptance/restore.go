@@ -59,6 +59,9 @@ func (r *run) restore(ctx context.Context, flags ...string) error {
 	if err := r.cluster.command(ctx, slices.Concat(args, flags)...); err != nil {
 		return err
 	}
+	for _, l := range r.records.ledgers {
+		l.expectGaps()
+	}
 	r.activity = "starting the restored cluster"
 	for _, n := range r.cluster.Nodes {
 		if err := n.Start(); err != nil {

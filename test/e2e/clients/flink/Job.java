@@ -13,19 +13,17 @@ import org.apache.flink.streaming.api.datastream.DataStream;
 import org.apache.flink.streaming.api.environment.StreamExecutionEnvironment;
 
 /**
- * Job [STARTING_CSV] reads the topic orders from $BOOTSTRAP, and prints "record VALUE COUNT" for each record. The count of all records is
- * keyed state. A sink with the uid $SINK_UID writes the same lines to the topic counts, exactly once. With a file of starting offsets,
- * the source has a new uid.
+ * Job [SINK_UID] reads the topic orders from $BOOTSTRAP, and prints "record VALUE COUNT" for each record. The count of all records is
+ * keyed state. With SINK_UID, a sink with that uid writes the same lines to the topic counts, exactly once.
  */
 public class Job {
     public static void main(String[] args) throws Exception {
-        boolean isRepositioned = args.length > 0;
         KafkaSource<String> source = KafkaSource.<String>builder()
             .setBootstrapServers(System.getenv("BOOTSTRAP"))
             .setTopics("orders")
             .setProperty("isolation.level", "read_committed")
             .setValueOnlyDeserializer(new SimpleStringSchema())
-            .setStartingOffsets(isRepositioned ? StartingOffsets.read(args[0]) : OffsetsInitializer.earliest())
+            .setStartingOffsets(OffsetsInitializer.earliest())
             .build();
         KafkaSink<String> sink = KafkaSink.<String>builder()
             .setBootstrapServers(System.getenv("BOOTSTRAP"))
@@ -37,12 +35,14 @@ public class Job {
             .build();
         var env = StreamExecutionEnvironment.getExecutionEnvironment();
         DataStream<String> counted = env.fromSource(source, WatermarkStrategy.noWatermarks(), "orders")
-            .uid(isRepositioned ? "orders-source-2" : "orders-source")
+            .uid("orders-source")
             .keyBy(value -> 0).map(new Count()).uid("count");
         counted.print();
-        // With the ticks, every checkpoint has a transaction to commit.
-        DataStream<String> ticks = env.fromSequence(0, Long.MAX_VALUE - 1).uid("ticks").map(Job::tick);
-        counted.union(ticks).sinkTo(sink).uid(System.getenv("SINK_UID"));
+        if (args.length > 0) {
+            // With the ticks, every checkpoint has a transaction to commit.
+            DataStream<String> ticks = env.fromSequence(0, Long.MAX_VALUE - 1).uid("ticks").map(Job::tick);
+            counted.union(ticks).sinkTo(sink).uid(args[0]);
+        }
         env.execute();
     }
 

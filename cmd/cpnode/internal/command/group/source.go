@@ -254,6 +254,7 @@ func (f *source) setTimeLag(ctx context.Context, g *kafkaclient.Group) error {
 	if err != nil {
 		return err
 	}
+	g.ExcludeGaps(func(topic string, index int32) int64 { return lags[partition{topic, index}].GapOffsets })
 	g.SetTimeLag(func(topic string, index int32) int64 {
 		if lag, ok := lags[partition{topic, index}]; ok {
 			return lag.LagMs

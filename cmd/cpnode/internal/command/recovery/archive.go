@@ -18,7 +18,6 @@ import (
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/guard"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/output"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/settings"
-	"github.com/cpnode/cpnode/store"
 )
 
 // ArchiveCommand returns `cpnode archive`.
@@ -205,9 +204,6 @@ this cluster.`,
 		}
 		if a := status.Archive; a.State == "none" && a.Problem != "" && !a.Forked { // it names the owner that the cluster has found
 			output.Warn(s.Cmd, a.Problem)
-		}
-		if status.Archive.State == store.ArchiveReadOnly.String() { // the claim lets a restored cluster assign offsets
-			warnOfOwnOffsets(s.Cmd)
 		}
 		other := "Any other cluster on it"
 		if status.Archive.Owner != "" {

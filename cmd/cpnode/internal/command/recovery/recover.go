@@ -17,7 +17,9 @@ import (
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/nodefiles"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/output"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/settings"
+	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/raftnode"
+	"github.com/cpnode/cpnode/raftnode/datadir"
 	"github.com/cpnode/cpnode/store"
 )
 
@@ -27,6 +29,8 @@ type recoverFlags struct {
 	dryRun bool
 	yes    bool
 	output *output.Format
+
+	extraOffsets *extraOffsets
 }
 
 // RecoverCommand returns `cpnode recover`.
@@ -39,8 +43,8 @@ func RecoverCommand() *cobra.Command {
 old members that return are rejected. Writes that the lost nodes committed but that are
 missing from this directory are lost; the command cannot determine how many.
 
-New records reuse the offsets of lost records. Stop the applications that store their own
-offsets, such as Flink and Spark jobs, and see cpnode topic restored-offsets.
+Each partition continues after a gap in its offsets, so that no new record gets the offset
+of a lost record. cpnode topic restored-offsets prints the gaps.
 
 If the archive in the object store has such writes, use cpnode restore --from-bucket
 instead. A cluster that is recovered nevertheless is read-only until cpnode archive claim.
@@ -57,6 +61,7 @@ nodes: it shows where each node's log ends, and which directory to recover from.
 		"when they start with empty data directories; empty: this node alone")
 	c.Flags().BoolVar(&f.dryRun, "dry-run", false, "only show what each directory contains and what may be lost")
 	c.Flags().BoolVarP(&f.yes, "yes", "y", false, "skip the confirmation prompt")
+	f.extraOffsets = addExtraOffsetsFlag(c)
 	config.AddObjectStoreFlags(c.Flags())
 	c.RunE = f.run
 	return c
@@ -80,19 +85,22 @@ func (f *recoverFlags) run(cmd *cobra.Command, dirs []string) error {
 				found[0].Dir, found[0].ClusterID, r.Dir, r.ClusterID)
 		}
 	}
-	if err := compareWithArchive(cmd, Furthest(found)); err != nil {
+	objects, openErr := settings.OpenObjects(cmd)
+	if objects != nil {
+		defer objects.Close() //nolint:errcheck // only read
+	}
+	if err := compareWithArchive(cmd, Furthest(found), objects, openErr); err != nil {
 		return err
 	}
 	if f.dryRun {
 		return f.output.Print(cmd, found, func(p *output.Printer) { PrintCandidates(p, found) })
 	}
 	PrintCandidates(&output.Printer{Out: cmd.ErrOrStderr()}, found)
-	warnOfOwnOffsets(cmd)
 	guard.NameCluster(cmd, "Cluster "+found[0].ClusterID)
 	if err := guard.Confirm(cmd, f.yes, "Create a new cluster from "+dirs[0]+"?"); err != nil {
 		return err
 	}
-	done, err := raftnode.RecoverDir(cmd.Context(), store.Child{}, dirs[0], peers, false)
+	done, err := datadir.Recover(cmd.Context(), store.Child{}, dirs[0], peers, false, gapOptions(cmd, *f.extraOffsets, objects, openErr))
 	if err != nil {
 		return errors.Join(explainRecover(dirs[0], err), nodefiles.HandOver(dirs[0]))
 	}
@@ -107,11 +115,8 @@ func (f *recoverFlags) run(cmd *cobra.Command, dirs []string) error {
 
 // compareWithArchive warns if the archive is ahead of a directory. The recovered cluster decides by itself, so only a
 // store that the command line names must be available.
-func compareWithArchive(cmd *cobra.Command, r Candidate) error {
-	objects, err := settings.OpenObjects(cmd)
-	if objects != nil {
-		defer objects.Close() //nolint:errcheck // only read
-	}
+func compareWithArchive(cmd *cobra.Command, r Candidate, objects objectstore.Store, openErr error) error {
+	err := openErr
 	var ahead bool
 	var newest uint64
 	if err == nil {

@@ -25,6 +25,7 @@ type restoreFlags struct {
 	fromBucket, readOnly bool
 	allowMissing         bool
 	endSource            string
+	extraOffsets         *extraOffsets
 	source               *sourceFlags
 	yes                  *bool
 	output               *output.Format
@@ -38,9 +39,6 @@ func RestoreCommand() *cobra.Command {
 		Short: "Create a new single-node cluster from a backup file, or from the object store",
 		Long: `Creates the data directory of the first node of a new cluster, with a new cluster ID. The
 directory must be empty. Other nodes join with empty directories: cpnode cluster join.
-
-New records reuse the offsets of lost records. Stop the applications that store their own
-offsets, such as Flink and Spark jobs, and see cpnode topic restored-offsets.
 
 With --from-bucket instead of FILE, the state comes from the archive in the object store, which
 is configured as for serve. --to selects a point-in-time restore. The command shows the time of
@@ -72,6 +70,7 @@ cluster accepts writes, but archives and deletes nothing until cpnode archive cl
 		"with --from-bucket: keep the selected state even if objects are missing, whose records are then unreadable")
 	c.Flags().StringVar(&f.endSource, endSourceFlag, "",
 		"with --from-bucket on a copy: end the old cluster through its own object store, given as a configuration file or a URL")
+	f.extraOffsets = addExtraOffsetsFlag(c)
 	f.source, f.yes = addSourceFlags(c, "with --from-bucket: "), guard.AddYesFlag(c)
 	config.AddObjectStoreFlags(c.Flags())
 	f.output = output.AddFlag(c)
@@ -99,6 +98,8 @@ func (f *restoreFlags) checkArgs(cmd *cobra.Command, args []string) error {
 		return cli.Usagef("--end-source: is empty; give the old cluster's configuration file, or the URL of its object store")
 	case f.endSource != "" && f.readOnly:
 		return cli.Usagef("--end-source contradicts --read-only, which leaves the old cluster alone")
+	case *f.extraOffsets > 0 && f.readOnly:
+		return cli.Usagef("--extra-offsets contradicts --read-only, which assigns no offsets")
 	case f.fromBucket:
 		return nil
 	case f.allowMissing || f.endSource != "":
@@ -132,6 +133,7 @@ func (f *restoreFlags) runFromFile(cmd *cobra.Command, file string) error {
 	}
 	options := restore.FileOptions{ReadOnly: f.readOnly, Show: showBytes(cmd.ErrOrStderr())}
 	options.Interrupted = cmd.Context().Err
+	options.Gap = gapOptions(cmd, *f.extraOffsets, objects, openErr)
 	if openErr == nil {
 		if owners, _ := archive.Owners(cmd.Context(), objects); len(owners) > 0 { // only messages depend on it
 			options.Owner = owners[len(owners)-1].ClusterID
@@ -166,9 +168,6 @@ func (f *restoreFlags) print(cmd *cobra.Command, r restoreResult) error {
 	nodefiles.NoteRootOwner(cmd, f.dir)
 	warnOfDefaultAddress(cmd, f.self, f.readOnly)
 	noteRaisedLevel(cmd, r.RaisedFrom)
-	if !f.readOnly { // a read-only cluster assigns no offsets
-		warnOfOwnOffsets(cmd)
-	}
 	next, omitted := ServeLine(cmd.Flags(), f.dir, f.self, f.readOnly)
 	return f.output.Print(cmd, r, func(p *output.Printer) {
 		p.Linef("%s contains everything up to index %d, digest %s, as node %s of the new cluster %s",

@@ -45,6 +45,7 @@ func (f *restoreFlags) runFromBucket(cmd *cobra.Command) error {
 	source.Objects = objects
 	r := &bucketRestore{restoreFlags: f, cmd: cmd, objects: objects}
 	options := archive.RestoreOptions{Source: source, ReadOnly: f.readOnly, Notice: r.say, Confirm: r.confirm}
+	options.ExtraOffsets = int64(*f.extraOffsets)
 	options.OnTables = func(all []store.Table) { r.tables = all }
 	var completeIndex uint64
 	if !f.allowMissing {

@@ -45,6 +45,7 @@ type restoredPartition struct {
 	TopicID           store.TopicID `json:"topic_id"`
 	Partition         int32         `json:"partition"`
 	RestoredEndOffset int64         `json:"restored_end_offset"`
+	GapEndOffset      int64         `json:"gap_end_offset"` // equal to RestoredEndOffset if the restore made no gap
 	LogStartOffset    int64         `json:"log_start_offset"`
 	HighWatermark     int64         `json:"high_watermark"`
 }
@@ -53,15 +54,13 @@ func restoredOffsetsCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "restored-offsets [NAME...]",
 		Args:  cobra.ArbitraryArgs,
-		Short: "Print each partition's end offset at a restore or recovery",
-		Long: `Prints the end offset that each partition had when the cluster was restored or recovered.
-From that offset on, new records reuse the offsets of lost records. An application that
-stores its own offsets, such as a Flink or Spark job, must resume at the lower of its own
-offset and the restored end offset. Otherwise the application skips new records.
+		Short: "Print each partition's end offset and offset gap at a restore or recovery",
+		Long: `Prints the end offset that each partition had when the cluster was restored or recovered,
+and the end of the gap that follows. The lost records had offsets in the gap, and new
+records begin at its end.
 
 Without NAME, the command prints all topics that you may describe. The offsets are from
-the latest restore. If there were several restores since an application stored its
-offsets, select the earliest of those restores with --epoch.`,
+the latest restore; --epoch selects an earlier restore.`,
 		Example: "  cpnode topic restored-offsets\n  cpnode topic restored-offsets orders payments -o json",
 	}
 	epoch := c.Flags().Int32("epoch", 0, "leader epoch of an earlier restore, as the command lists it; default: the latest restore")
@@ -167,14 +166,14 @@ func offsetsAtRestore(topics []*ops.DescribeTopicResponse, epochs *api.GetLeader
 	for _, log := range epochs.Responses {
 		// A log omits an epoch in which it got no records, so the next epoch has the same start offset. A log that was created after the
 		// restore has its first epoch at its first offset.
-		next := slices.IndexFunc(log.LeaderEpochs, func(e store.EpochStart) bool { return e.Epoch >= epoch })
-		if next < 0 {
+		gap, ok := log.LeaderEpochs.GapOf(epoch)
+		if !ok {
 			return nil, fmt.Errorf("partition %d of topic %s does not have the leader epoch %d, because the recovery was interrupted",
 				log.Partition, names[log.TopicID], epoch)
 		}
 		result.Partitions = append(result.Partitions, restoredPartition{
 			TopicName: names[log.TopicID], TopicID: log.TopicID, Partition: log.Partition,
-			RestoredEndOffset: log.LeaderEpochs[next].StartOffset, LogStartOffset: log.LogStartOffset, HighWatermark: log.HighWatermark,
+			RestoredEndOffset: gap.From, GapEndOffset: gap.To, LogStartOffset: log.LogStartOffset, HighWatermark: log.HighWatermark,
 		})
 	}
 	return result, nil
@@ -184,8 +183,8 @@ func offsetsAtRestore(topics []*ops.DescribeTopicResponse, epochs *api.GetLeader
 func knownRestores(epochs *api.GetLeaderEpochsResponse) []pastRestore {
 	known := map[int32]bool{epochs.LeaderEpoch: true}
 	for _, log := range epochs.Responses {
-		for _, e := range log.LeaderEpochs {
-			known[e.Epoch] = true
+		for _, epoch := range log.LeaderEpochs.Restores() {
+			known[epoch] = true
 		}
 	}
 	return lists.Map(slices.Sorted(maps.Keys(known)), restoreOf)
@@ -213,7 +212,8 @@ func (r *restoredOffsets) print(p *output.Printer) {
 	}
 	p.Line("")
 	for _, partition := range r.Partitions {
-		p.Row(partition.TopicName, partition.Partition, partition.RestoredEndOffset, partition.LogStartOffset, partition.HighWatermark)
+		p.Row(partition.TopicName, partition.Partition, partition.RestoredEndOffset, partition.GapEndOffset,
+			partition.LogStartOffset, partition.HighWatermark)
 	}
-	p.Table("TOPIC", "PARTITION", "RESTORED END", "START NOW", "END NOW")
+	p.Table("TOPIC", "PARTITION", "RESTORED END", "GAP END", "START NOW", "END NOW")
 }

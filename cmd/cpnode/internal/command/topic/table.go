@@ -31,7 +31,8 @@ func warnOfTableRows(ctx context.Context, s *connection.Session, topicName strin
 		if d.Offset >= 0 {
 			end = min(end, d.Offset)
 		}
-		lacking += max(end-t.Partitions[i].Offset, 0)
+		p := &t.Partitions[i]
+		lacking += max(end-p.Offset, 0) - p.LeaderEpochs.GapOffsets(p.Offset, end)
 	}
 	if lacking > 0 {
 		output.Warn(s.Cmd, fmt.Sprintf("the table %s is missing %s of those records, and will not get them",

@@ -31,6 +31,8 @@ type ledger struct {
 // log is what is known of a partition.
 type log struct {
 	writes []*write
+	// acknowledgedAt has the write that was acknowledged at each offset, even if a restore has since lost the record.
+	acknowledgedAt map[int64]*write
 	// starts are the log start offsets that clients were told, each with the first time.
 	starts map[int64]time.Time
 	// deletedBelow is the highest offset that a deletion has asked for.
@@ -91,7 +93,7 @@ func newLedger(observer Observer) *ledger {
 // logOf needs mu.
 func (l *ledger) logOf(p partition) *log {
 	if l.logs[p] == nil {
-		l.logs[p] = &log{starts: map[int64]time.Time{}}
+		l.logs[p] = &log{starts: map[int64]time.Time{}, acknowledgedAt: map[int64]*write{}}
 	}
 	return l.logs[p]
 }
@@ -133,6 +135,9 @@ func (l *ledger) send(w *write, r *kgo.Record) {
 func (l *ledger) acknowledge(w *write, offset int64, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	if err == nil && offset >= 0 {
+		l.checkOffsetIsNew(w, offset)
+	}
 	switch {
 	case err != nil:
 		w.hasFailed = true
@@ -147,6 +152,16 @@ func (l *ledger) acknowledge(w *write, offset int64, err error) {
 		l.place(w, offset, "was acknowledged")
 		l.logs[w.log].end = max(l.logs[w.log].end, offset+1)
 	}
+}
+
+// checkOffsetIsNew fails if another record was ever acknowledged at the offset, by this cluster or by one that this cluster has replaced.
+// It needs mu.
+func (l *ledger) checkOffsetIsNew(w *write, offset int64) {
+	log := l.logs[w.log]
+	if earlier := log.acknowledgedAt[offset]; earlier != nil && earlier != w {
+		l.observer.Fail("an offset is used twice: offset %d was acknowledged for %s and for %s", offset, earlier, w)
+	}
+	log.acknowledgedAt[offset] = w
 }
 
 // place needs mu.

@@ -181,6 +181,7 @@ clients: build ## Run Kafka clients, applications and query engines against a no
 	$(if $(ADDR),,test/e2e/clients/zones)
 	$(if $(ADDR),,test/e2e/clients/restore)
 	$(if $(ADDR),,test/e2e/clients/flink-restore)
+	$(if $(ADDR),,test/e2e/clients/spark-restore)
 	$(if $(ADDR),,test/e2e/clients/compacted)
 	$(if $(ADDR),,test/e2e/clients/copied)
 	$(if $(ADDR),,test/e2e/clients/upgrade)

@@ -48,7 +48,7 @@ func TestRestoreLooksForItsObjects(t *testing.T) {
 	settings := filepath.Join(t.TempDir(), "cpnode.yaml")
 	require.NoError(t, os.WriteFile(settings, []byte("object.store.url: file://"+w.dir+"\n"), 0o600))
 	require.Regexp(t, `\nnext: .* --raft-addr \S+ --object.store.url file://`+w.dir+`\n$`, mustRun(t, restore("--config", settings)...))
-	require.Regexp(t, `(?s)3 needed, NOT CHECKED.*file.cleaner.retention.period.ms`, mustRun(t, restore()...))
+	require.Regexp(t, `(?s)3 needed, NOT CHECKED.*until its hold ends`, mustRun(t, restore()...))
 	require.Equal(t, exitUsage, cpnode(t, restore(objects[:2]...)...).code)
 	require.NoDirExists(t, dir)
 
@@ -56,7 +56,7 @@ func TestRestoreLooksForItsObjects(t *testing.T) {
 	w.put("short", 1, 0)
 	r := cpnode(t, restore(objects...)...)
 	require.Equal(t, exitFailed, r.code)
-	require.Regexp(t, `(?s)3 needed, 2 MISSING.*\n  gone\n  short\n.*2d for daily backups.\nnext: `, r.stdout)
+	require.Regexp(t, `(?s)3 needed, 2 MISSING.*\n  gone\n  short\n.*the time until a restore.\nnext: `, r.stdout)
 	require.Contains(t, mustRun(t, "check", dir), "clean")
 }
 

@@ -122,15 +122,20 @@ func TestTheStatusOfACopyOmitsTheStatesOfASegmentThatCannotBeReplaced(t *testing
 func TestASweepKeepsTheBaseBeforeACorruptBase(t *testing.T) {
 	simtime.Run(t, func(t *testing.T) {
 		m := newMirrored(t, func(c *server.Config) { c.Archive.BaseSegments = 2 })
-		for bases := 0; bases < 2; bases = len(m.target.keys(t, "complete-")) {
-			m.write()
-			m.mustOnce()
+		c := m.config()
+		c.Window, c.Interval = 20*time.Second, 100*time.Millisecond
+		m.runWith(c)
+		for len(m.target.keys(t, "complete-")) < 2 {
+			m.awaitCopyOf(m.write())
 		}
+		time.Sleep(time.Second)
 		manifests := m.target.keys(t, "complete-")
 		m.target.spoil(t, manifests[len(manifests)-1], emptied)
-		m.wait(25 * time.Hour)
-		m.mustOnce()
-		m.requireCaughtUp()
+		for range 20 { // the floor passes the corrupt base meanwhile
+			time.Sleep(2 * time.Second)
+			_, _, err := m.missing(0)
+			require.NoError(t, err)
+		}
 	})
 }
 

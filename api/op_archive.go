@@ -13,8 +13,8 @@ import (
 
 // ArchiveStatus is the archive of the state in the object store, as the leader sees it.
 type ArchiveStatus struct {
-	State               string `json:"state" doc:"none, owner, abandoned, restored, unclaimed, read-only or ended."`
-	Owner               string `json:"owner" doc:"With unclaimed, read-only, ended or a wrong store: the cluster that owns the prefix."`
+	State               string `json:"state" doc:"none, owner, abandoned, restored, read-only or ended."`
+	Owner               string `json:"owner" doc:"With read-only, ended or a wrong store: the cluster that owns the prefix."`
 	FloorIndex          int64  `json:"floor_index" doc:"The oldest log index that can be restored; 0 until objects are first deleted."`
 	ArchivedIndex       int64  `json:"archived_index" doc:"The newest log index that can be restored; 0 if none."`
 	LagMs               int64  `json:"lag_ms" doc:"The age of the oldest change that cannot be restored yet."`
@@ -39,7 +39,7 @@ type ArchiveHooks struct {
 // ArchiveClaimRequest makes this cluster the owner of its object store prefix, and of the objects of the clusters that it was
 // restored from. Every other cluster that owns the prefix is ended, and rejects writes.
 type ArchiveClaimRequest struct {
-	Force bool `json:"force,omitzero" default:"false" doc:"Claim the store even if objects are missing from it, or it belongs to an unrelated cluster."`
+	Force bool `json:"force,omitzero" default:"false" doc:"Claim the store even if objects are missing, or its owner is running or unrelated."`
 }
 
 // ClaimedObjects says whether the claimed store has the objects that the state refers to.
@@ -129,10 +129,10 @@ func (a *ArchiveStatus) findings() (found []Finding) {
 		add(problem.ClusterEnded, "its object store has the marker of cpnode archive end")
 	case a.State == "ended":
 		add(problem.ClusterEnded, "cluster "+a.Owner+" has taken over its object store prefix")
+	case a.State == "read-only" && a.Forked && a.Owner == "":
+		add(problem.ClusterRolledBack, "the data directories were restored from a copy, or a copy of them has run")
 	case a.State == "read-only":
 		add(problem.ClusterReadOnly, "cluster "+a.Owner+" owns its object store prefix")
-	case a.State == "unclaimed":
-		add(problem.ClusterUnclaimed, "cluster "+a.Owner+" owns its object store prefix")
 	case a.Forked && a.State != "owner":
 		add(problem.ClusterForked, "two copies of this cluster's data directories have run")
 	case a.State == "owner" && a.Owner != "":

@@ -83,7 +83,7 @@ func problemCases() map[problem.Code]problemCase {
 
 	archive("cluster_ended", ArchiveStatus{State: "ended", Owner: "o"}, "has ended", "Stop the nodes")
 	archive("cluster_read_only", ArchiveStatus{State: "read-only", Owner: "o"}, "read-only", "restore --from-bucket")
-	archive("cluster_unclaimed", ArchiveStatus{State: "unclaimed", Owner: "o"}, "archives nothing", "archive claim")
+	archive("cluster_rolled_back", ArchiveStatus{State: "read-only", Forked: true}, "missing archived writes", "restore --from-bucket")
 	archive("cluster_forked", ArchiveStatus{State: "none", Forked: true}, "no objects are deleted", "stop the other copy")
 	archive("foreign_store", ArchiveStatus{State: "owner", Owner: "o"}, "another cluster's object store", "prefix")
 	archive("store_full", ArchiveStatus{State: "owner", StoreFull: true}, "is full", "archive abandon")

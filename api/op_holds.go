@@ -163,7 +163,7 @@ func narrowHold(ctx context.Context, e *Embedded, hold store.Hold) (*HoldObjects
 // deletedByAnother reports whether another cluster owns the object store's prefix, or may own it. That cluster deletes objects without
 // knowing of this one's holds.
 func deletedByAnother(l store.Lineage) bool {
-	return ops.NotOwner(l) != nil || l.Unclaimed() || l.Archive == store.ArchiveRestored
+	return ops.NotOwner(l) != nil || l.Archive == store.ArchiveRestored
 }
 
 // inheritedHoldUntil returns the end of the last active hold that this cluster may have inherited in a restore, or 0. Until then
@@ -179,7 +179,7 @@ func (e *Embedded) inheritedHoldUntil(ctx context.Context) (until int64) {
 	_, _ = e.node.View(ctx, raftnode.ReadOptions{Level: raftnode.Stale}, func(tx *store.ReadTx) error {
 		holds, err := tx.Holds()
 		for _, h := range holds {
-			if h.Until > now && (lineage.ClaimedAt == 0 || h.From <= lineage.ClaimedAt) {
+			if h.Until > now && (lineage.Claim == 0 || h.From <= lineage.ClaimedAt) {
 				until = max(until, h.Until)
 			}
 		}

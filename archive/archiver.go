@@ -65,6 +65,7 @@ type Archiver struct {
 	logger  *slog.Logger
 	metrics *metrics
 	health  health
+	start   startCheck
 
 	// terms acts as a lock. The channel holds the current term while Run is between steps and no caller is using the term.
 	terms chan *term
@@ -73,15 +74,15 @@ type Archiver struct {
 // term is the archiver's state during one term of leadership.
 type term struct {
 	*Archiver
-	ctx          context.Context // canceled when leadership ends
-	at           layout.Location
-	writer       *writer   // nil until the archive has been listed
-	claimAt      time.Time // when to retry a first claim that found another owner
-	claimErr     error
-	endCheckedAt time.Time // when lookForEnd last ran
-	endCheckErr  error
-	forked       bool // the archive belongs to a different history than the Raft log
-	cleared      bool // the abandoned archive has been deleted
+	ctx           context.Context // canceled when leadership ends
+	at            layout.Location
+	writer        *writer   // nil until the archive has been listed
+	claimAt       time.Time // when to retry a first claim that found another owner
+	claimErr      error
+	endCheckedAt  time.Time // when lookForEnd last ran
+	endCheckErr   error
+	hasForkMarker bool // recordFork has written the marker
+	cleared       bool // the abandoned archive has been deleted
 }
 
 // NewArchiver returns an archiver that does nothing until Run is called. config must be valid; r may be nil.
@@ -91,7 +92,8 @@ func NewArchiver(config Config, node *raftnode.Node, objects objectstore.Store, 
 	return a
 }
 
-// Run archives until ctx is canceled, and then uploads the entries collected so far. Pass Run to Node.WhileLeading.
+// Run archives until ctx is canceled, and then uploads the entries collected so far. Pass Run to Node.WhileLeading, and also run
+// CompareAsFollower.
 func (a *Archiver) Run(ctx context.Context) {
 	t := &term{Archiver: a, ctx: ctx, at: layout.Location(a.node.Status().ClusterID)}
 	for ctx.Err() == nil {
@@ -173,9 +175,14 @@ func (a *Archiver) inTerm(ctx context.Context, fn func(*term) error) error {
 // step does the work that is due for the cluster's archive state (store.Lineage), and reports the outcome. If now is set, step does not
 // wait for intervals to elapse.
 func (t *term) step(ctx context.Context, now bool) error {
-	err := t.settleOwnership(ctx, now)
+	err := t.compareAtStart(ctx)
+	if err == nil {
+		err = t.settleOwnership(ctx, now)
+	}
 	lineage := t.node.Lineage()
 	switch {
+	case err != nil && lineage.Archive == store.ArchiveOwned:
+		t.health.fallBehind()
 	case err != nil:
 	case lineage.Archive == store.ArchiveOwned && t.config.Enable:
 		err = t.write(ctx, lineage, now)
@@ -183,6 +190,12 @@ func (t *term) step(ctx context.Context, now bool) error {
 		err = errDisabled
 	case lineage.Archive == store.ArchiveAbandoned:
 		err = t.clearAbandoned(ctx)
+	}
+	if errors.Is(err, errForked) {
+		t.node.MarkForked()
+	}
+	if t.node.Lineage().Forked() {
+		err = t.recordFork(ctx)
 	}
 	// A cluster that has ever claimed the prefix checks once per interval whether another cluster has written the ended marker.
 	if lineage.Claim > 0 && lineage.Archive != store.ArchiveEnded && (now || time.Since(t.endCheckedAt) >= t.config.Interval) {
@@ -199,8 +212,8 @@ func (t *term) step(ctx context.Context, now bool) error {
 	return err
 }
 
-// write runs one step of the writer, and creates the writer if necessary. The writer is stopped if a fork is detected. If now is set, the
-// step does not wait for intervals to elapse.
+// write runs one step of the writer, and creates the writer if necessary. The error is errForked if the writer detects a fork. If now is
+// set, the step does not wait for intervals to elapse.
 func (t *term) write(ctx context.Context, lineage store.Lineage, now bool) (err error) {
 	if t.writer == nil {
 		// Nothing is known to be restorable until the archive has been listed, so start measuring the lag.
@@ -209,12 +222,7 @@ func (t *term) write(ctx context.Context, lineage store.Lineage, now bool) (err 
 			return err
 		}
 	}
-	err = t.writer.step(ctx, now)
-	if t.forked {
-		t.stopWriting()
-		t.health.fallBehind()
-	}
-	return err
+	return t.writer.step(ctx, now)
 }
 
 // stopWriting cancels the writer's background work, and discards the writer without uploading the pending segment. The next writer starts

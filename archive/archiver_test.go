@@ -319,10 +319,7 @@ func TestDataDirectoryFromACopyDoesNotExtendTheArchive(t *testing.T) {
 
 		for range 2 { // first the archive is ahead of the log; then the log has passed the archive
 			n = start(t, stale)
-			n.files = int(n.highWatermark()) + 100
-			for range 10 {
-				n.mustWrite()
-			}
+			n.growPast(n.meta().AppliedIndex + 10)
 			require.ErrorContains(t, n.run("archiver"), "restored from a copy")
 			require.NoError(t, n.Close())
 		}

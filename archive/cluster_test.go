@@ -164,10 +164,15 @@ func launch(t testing.TB, c server.Config) *node {
 func start(t testing.TB, c server.Config) *node {
 	t.Helper()
 	n := launch(t, c)
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
-	require.NoError(t, n.WaitReady(ctx))
+	n.awaitReady()
 	return n
+}
+
+func (n *node) awaitReady() {
+	n.t.Helper()
+	ctx, cancel := context.WithTimeout(n.t.Context(), time.Minute)
+	defer cancel()
+	require.NoError(n.t, n.WaitReady(ctx))
 }
 
 // startOwner starts a new cluster with a topic and a base.
@@ -282,6 +287,12 @@ func (n *node) status() api.ArchiveStatus {
 
 func (n *node) claim() error {
 	_, err := n.Plane().ArchiveClaim(n.t.Context(), &api.ArchiveClaimRequest{})
+	return err
+}
+
+// forceClaim also ends an owner that is running.
+func (n *node) forceClaim() error {
+	_, err := n.Plane().ArchiveClaim(n.t.Context(), &api.ArchiveClaimRequest{Force: true})
 	return err
 }
 

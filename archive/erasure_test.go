@@ -108,15 +108,15 @@ func TestOnlyAClusterThatOwnsItsObjectsDeletesOrphans(t *testing.T) {
 		"short fences": {func(t *testing.T, _ *node) *node {
 			return startOwner(t, oldBucket(), func(c *server.Config) { c.Node.Settings.ObjectFenceRetentionMs = 1000 })
 		}, false},
-		"read-only": {func(t *testing.T, owner *node) *node { return start(t, restoreFileReadOnly(t, owner)) }, false},
-		"unclaimed": {func(t *testing.T, owner *node) *node { return start(t, restoreFile(t, owner)) }, false},
+		"read-only":            {func(t *testing.T, owner *node) *node { return start(t, restoreFileReadOnly(t, owner)) }, false},
+		"restored from a file": {func(t *testing.T, owner *node) *node { return start(t, restoreFile(t, owner)) }, false},
 		"ended, and not aware of it": {func(t *testing.T, owner *node) *node {
 			startRestored(t, owner.objects.another(), archive.RestoreOptions{})
 			return owner
 		}, false},
 		"abandoned and ended": {func(t *testing.T, _ *node) *node {
 			owner := startOwner(t, oldBucket())
-			require.NoError(t, start(t, restoreFile(t, abandon(owner))).claim())
+			require.NoError(t, start(t, restoreFile(t, abandon(owner))).forceClaim())
 			return owner
 		}, false},
 		"started from an old copy of its disk": {startFromOldCopy, false},

@@ -16,7 +16,7 @@ var (
 
 	errForked = errors.New("the archive has entries that are missing from this cluster's log, so the data directories were restored " +
 		"from a copy, or a copy of them has run: stop the nodes and run cpnode restore --from-bucket, " +
-		"or keep this state with cpnode archive abandon and then cpnode archive claim")
+		"or keep this state and discard those entries with cpnode recover and then cpnode archive claim")
 	errDisabled = errors.New("archive.enable is false on the leader, so nothing is archived and no object is deleted: set it to true, or run cpnode archive abandon")
 
 	errCopied = errors.New("two copies of this cluster's data directories have run, and each is missing the other's records: " +

@@ -13,6 +13,7 @@ import (
 
 	"github.com/cpnode/cpnode/archive/internal/layout"
 	"github.com/cpnode/cpnode/objectstore"
+	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode"
 	"github.com/cpnode/cpnode/store"
 )
@@ -23,7 +24,8 @@ import (
 //
 // Invariant: once a leader has found archived entries that are not in its log, neither side deletes an orphan or raises the floor until the
 // operator abandons the archive or restores from the archive. The evidence is temporary, because the log grows past the archive and is
-// compacted, and the other side may never see the evidence. So the leader records the fork with a marker in the bucket.
+// compacted, and the other side may never see the evidence. So the leader records the fork with a marker in the bucket. The side that has
+// found the fork also becomes read-only, because its writes could not be archived, and would reuse the offsets of archived records.
 
 // comparison is the result of comparing a part of the archive with the Raft log. Among several results, the greatest value prevails.
 type comparison int
@@ -53,8 +55,8 @@ func (a *Archiver) fingerprintAt(index uint64) string {
 
 // compareEntry compares the committed log entry at an index with archived, the archive's fingerprint (hash of Raft term and data) for the
 // same index. The result is unknownHistory if either fingerprint is unavailable.
-func (w *writer) compareEntry(index uint64, archived string) comparison {
-	switch own := w.fingerprintAt(index); {
+func (a *Archiver) compareEntry(index uint64, archived string) comparison {
+	switch own := a.fingerprintAt(index); {
 	case own == "" || archived == "":
 		return unknownHistory
 	case own != archived:
@@ -65,69 +67,77 @@ func (w *writer) compareEntry(index uint64, archived string) comparison {
 
 // compareBase checks whether a base belongs to this cluster's history. The base's manifest has a fingerprint (hash) of the log entry at the
 // base's index, which is compared with the Raft log. A missing or corrupt manifest yields unknownHistory.
-func (w *writer) compareBase(ctx context.Context, b layout.Base) (comparison, error) {
+func (a *Archiver) compareBase(ctx context.Context, at layout.Location, b layout.Base) (comparison, error) {
 	var m layout.Manifest
-	err := w.bucket.GetJSON(ctx, w.at.Manifest(b), &m)
+	err := a.bucket.GetJSON(ctx, at.Manifest(b), &m)
 	if err != nil && !layout.IsLost(err) {
 		return unknownHistory, err
 	}
-	return w.compareEntry(b.Index, m.Entry), nil
+	return a.compareEntry(b.Index, m.Entry), nil
 }
 
 // compareSegments compares the last entry of the newest decodable segment with the Raft log.
-func (w *writer) compareSegments(ctx context.Context, segments ...layout.Segment) (comparison, error) {
-	last, err := lastEntry(ctx, w.bucket, &layout.Catalog{At: w.at, Segments: segments})
+func (a *Archiver) compareSegments(ctx context.Context, at layout.Location, segments ...layout.Segment) (comparison, error) {
+	last, err := lastEntry(ctx, a.bucket, &layout.Catalog{At: at, Segments: segments})
 	if last == nil {
 		return unknownHistory, err
 	}
-	return w.compareEntry(last.Index, fingerprint(last)), nil
+	return a.compareEntry(last.Index, fingerprint(last)), nil
 }
 
 // isAhead reports whether an archived index is beyond the end of this cluster's committed log. The index must come from a listing made
-// before the call.
-func (w *writer) isAhead(ctx context.Context, index uint64) (ahead bool, _ error) {
-	committed, err := w.node.Committed(ctx)
+// before the call. isAhead fails on any node but the leader.
+func (a *Archiver) isAhead(ctx context.Context, index uint64) (ahead bool, _ error) {
+	committed, err := a.node.Committed(ctx)
 	if err != nil || index <= committed.AppliedIndex {
 		return false, err
 	}
 	// A deposed leader sees the next leader's segments, which are no sign of a fork. So confirm with a linearizable read.
-	_, err = w.node.View(ctx, raftnode.ReadOptions{Level: raftnode.Linearizable}, func(tx *store.ReadTx) error {
+	_, err = a.node.View(ctx, raftnode.ReadOptions{Level: raftnode.Linearizable}, func(tx *store.ReadTx) error {
 		ahead = index > tx.Meta().AppliedIndex
 		return nil
 	})
 	return ahead, err
 }
 
-// compareTail compares the archive's last entry, from a segment or a base, with the Raft log, to detect a fork. An archive that extends
-// beyond the committed log belongs to another history.
+// compareTail compares the archive's last entry with the Raft log, to detect a fork. An archive that extends beyond the committed log
+// belongs to another history.
 func (w *writer) compareTail(ctx context.Context) (comparison, error) {
-	tail := w.catalog.Tail()
-	if ahead, err := w.isAhead(ctx, tail); ahead || err != nil {
+	if ahead, err := w.isAhead(ctx, w.catalog.Tail()); ahead || err != nil {
 		return otherHistory, err
 	}
-	bySegments, err := w.compareSegments(ctx, w.catalog.Segments...)
+	return w.compareEnd(ctx, w.catalog)
+}
+
+// compareEnd compares an archive's last entry, from a segment or a base, with the committed entry at the same index.
+func (a *Archiver) compareEnd(ctx context.Context, c *layout.Catalog) (comparison, error) {
+	bySegments, err := a.compareSegments(ctx, c.At, c.Segments...)
 	if err != nil || bySegments == otherHistory {
 		return bySegments, err
 	}
 	// The base decides only if the archive's last entry is in a base and in no segment.
-	newest, ok := w.catalog.NewestBase(func(b layout.Base) bool { return b.Index == tail })
-	if !ok || slices.ContainsFunc(w.catalog.Segments, func(s layout.Segment) bool { return s.Last == tail }) {
+	tail := c.Tail()
+	newest, ok := c.NewestBase(func(b layout.Base) bool { return b.Index == tail })
+	if !ok || slices.ContainsFunc(c.Segments, func(s layout.Segment) bool { return s.Last == tail }) {
 		return bySegments, nil
 	}
-	return w.compareBase(ctx, newest)
+	return a.compareBase(ctx, c.At, newest)
 }
 
-// checkTail returns errForked if appending to the archive might join two histories. Normally a last entry is accepted even if no comparison
-// is possible, because Raft compacts the log. Once the archive has a fork marker, the last entry must provably match.
+// isFork interprets the comparison of an archive's last entry. Normally a last entry is accepted even if no comparison is possible, because
+// Raft compacts the log. Once the archive has a fork marker, the last entry must provably match.
+func isFork(found comparison, c *layout.Catalog) bool {
+	return found == otherHistory || found == unknownHistory && c.Forked
+}
+
+// checkTail returns errForked if appending to the archive might join two histories.
 func (w *writer) checkTail(ctx context.Context) error {
-	if !w.forked {
-		found, err := w.compareTail(ctx)
-		if err != nil {
-			return err
-		}
-		w.forked = found == otherHistory || found == unknownHistory && w.catalog.Forked
+	found, err := w.compareTail(ctx)
+	if err != nil {
+		return err
 	}
-	return w.recordFork(ctx)
+	w.forked = isFork(found, w.catalog)
+	return w.forkErr()
 }
 
 // checkAdditions compares the additions with the Raft log, and sets w.forked on a mismatch. Additions are the segments and bases that
@@ -148,7 +158,7 @@ func (w *writer) checkAdditions(ctx context.Context, listed *layout.Catalog) err
 		if w.forked || s.Last <= floor || known[w.at.Segment(s)] {
 			continue
 		}
-		found, err := w.compareSegments(ctx, s)
+		found, err := w.compareSegments(ctx, w.at, s)
 		if err != nil {
 			return err
 		}
@@ -164,7 +174,7 @@ func (w *writer) checkAdditions(ctx context.Context, listed *layout.Catalog) err
 		if w.forked || b.Index < floor || known[b.Nonce] {
 			continue
 		}
-		found, err := w.compareBase(ctx, b)
+		found, err := w.compareBase(ctx, w.at, b)
 		if err != nil {
 			return err
 		}
@@ -182,16 +192,27 @@ func (w *writer) noteAddition(index uint64, found comparison) {
 	}
 }
 
-// recordFork returns errForked if a fork has been detected, and writes the fork marker if the archive has none yet. The marker stops the
-// other side of the fork, and later leaders, from deleting objects.
-func (w *writer) recordFork(ctx context.Context) error {
-	if !w.forked {
-		return nil
+// forkErr returns errForked if the writer has detected a fork.
+func (w *writer) forkErr() error {
+	if w.forked {
+		return errForked
 	}
-	if !w.catalog.Forked {
-		if err := w.bucket.Put(ctx, w.at.Forked(), []byte("\n")); err != nil {
-			return errors.Join(errForked, err) // the next step tries again
+	return nil
+}
+
+// recordFork makes a fork that this node has marked known to the other nodes through the log, and to the other side of the fork through
+// the marker, which stops that side from deleting objects. The result always includes errForked. The next step repeats what has failed.
+func (t *term) recordFork(ctx context.Context) error {
+	if t.node.FeatureLevel() >= ops.ForkLevel { // below that level, each new leader finds the fork again
+		if err := t.update(ctx, ops.UpdateArchive{State: store.ArchiveReadOnly, Other: store.ForkedOwner}); err != nil {
+			return errors.Join(errForked, err)
 		}
+	}
+	if !t.hasForkMarker {
+		if err := t.bucket.Put(ctx, t.at.Forked(), []byte("\n")); err != nil {
+			return errors.Join(errForked, err)
+		}
+		t.hasForkMarker = true
 	}
 	return errForked
 }

@@ -1,6 +1,7 @@
 package archive_test
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -11,7 +12,9 @@ import (
 
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/archive"
+	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/server"
+	"github.com/cpnode/cpnode/store"
 	"github.com/cpnode/cpnode/test/framework/simtime"
 )
 
@@ -28,6 +31,15 @@ func (n *node) writePast(index uint64) {
 	n.files += 100
 	for n.meta().AppliedIndex <= index {
 		n.mustWrite()
+	}
+}
+
+// growPast extends the log of a read-only cluster.
+func (n *node) growPast(index uint64) {
+	for at := n.meta().AppliedIndex; at <= index; at = n.meta().AppliedIndex {
+		topics := []ops.CreateTopic{{TopicID: store.TopicID{0xb, byte(at)}, TopicName: fmt.Sprint("topic-", at), NumPartitions: 1}}
+		_, err := n.Plane().CreateTopics(n.t.Context(), &ops.CreateTopicsRequest{Topics: topics})
+		require.NoError(n.t, err)
 	}
 }
 
@@ -64,7 +76,7 @@ func TestOldCopyStaysRejectedAfterItsLogPassesTheBase(t *testing.T) {
 				for range 2 {
 					n = start(t, stale)
 					require.ErrorContains(t, n.run("archiver"), "restored from a copy")
-					n.writePast(tail)
+					n.growPast(tail)
 					require.False(t, n.deletesOrphan())
 					require.True(t, n.exists(newer))
 					require.NoError(t, n.Close())

@@ -3,6 +3,7 @@ package archive
 import (
 	"context"
 	"slices"
+	"time"
 
 	"github.com/cpnode/cpnode/archive/internal/layout"
 	"github.com/cpnode/cpnode/objectstore"
@@ -74,19 +75,29 @@ func Inspect(ctx context.Context, objects objectstore.Store) ([]Summary, error) 
 	return summaries, nil
 }
 
-// NodesOf returns the Raft addresses of a cluster's nodes at the time of the newest base, so that the caller can check whether the cluster
-// is still running. Releases before 0.5.0 did not record addresses.
-func NodesOf(ctx context.Context, objects objectstore.Store, cluster string) ([]string, error) {
+// Activity is what the archive shows of a cluster that may still be running. Activity is zero for a cluster without an archive.
+type Activity struct {
+	// Tail is the newest archived index, and ChangedAt is the time of the newest segment or base, by the cluster's clock.
+	Tail      uint64
+	ChangedAt time.Time
+	// Nodes are the Raft addresses of the cluster's nodes at the time of the newest base, and FeatureLevel is the level at that time.
+	// Earlier releases recorded neither.
+	Nodes        []string
+	FeatureLevel uint64
+}
+
+// ActivityOf reads the activity of a cluster from its archive.
+func ActivityOf(ctx context.Context, objects objectstore.Store, cluster string) (Activity, error) {
 	b := layout.Bucket{Objects: objects}
 	c, err := b.Catalog(ctx, cluster)
 	if err != nil {
-		return nil, err
-	}
-	bases := c.CompleteBases()
-	if len(bases) == 0 {
-		return nil, nil
+		return Activity{}, err
 	}
 	var m layout.Manifest
-	err = b.GetJSON(ctx, c.At.Manifest(bases[len(bases)-1]), &m)
-	return m.Members, err
+	if newest, ok := c.NewestBase(func(layout.Base) bool { return true }); ok {
+		if err := b.GetJSON(ctx, c.At.Manifest(newest), &m); err != nil && !layout.IsLost(err) {
+			return Activity{}, err
+		}
+	}
+	return Activity{Tail: c.Tail(), ChangedAt: time.UnixMilli(c.NewestTime()), Nodes: m.Members, FeatureLevel: m.FeatureLevel}, nil
 }

@@ -21,12 +21,48 @@ const claimRetry = time.Minute
 // Claim makes this cluster the owner of the prefix, including the objects of the clusters that this cluster was restored from. All other
 // owners are ended. If the archive is disabled, the cluster becomes the owner without an archive.
 func (a *Archiver) Claim(ctx context.Context) error {
-	return a.inTerm(ctx, func(t *term) error { return t.takeOver(ctx) })
+	return a.inTerm(ctx, func(t *term) error {
+		if err := t.checkOffsetGap(ctx); err != nil {
+			return err
+		}
+		return t.takeOver(ctx)
+	})
+}
+
+// checkOffsetGap returns an error if the cluster is read-only, and might reuse offsets of the prefix's owner once writable. Only a restore
+// or a recovery skips those offsets, and only the offsets that the owner can have assigned by then.
+func (t *term) checkOffsetGap(ctx context.Context) error {
+	const remedy = "restore again, or stop this cluster and run cpnode recover on a data directory, and then claim the prefix"
+	lineage := t.node.Lineage()
+	switch {
+	case lineage.Archive != store.ArchiveReadOnly:
+		return nil
+	case lineage.Forked():
+		return ops.Errorf(ops.InvalidRequest, "%v", errForked)
+	case lineage.ClaimedAt == 0:
+		return ops.Errorf(ops.InvalidRequest, "this cluster would reuse the offsets of lost records, because it was restored with "+
+			"--read-only or by an earlier release: %s", remedy)
+	}
+	owners, err := t.bucket.Owners(ctx)
+	others := layout.OthersThan(owners, string(t.at))
+	if err != nil || len(others) == 0 {
+		return err
+	}
+	owner := others[len(others)-1].ClusterID
+	c, err := t.bucket.Catalog(ctx, owner)
+	if err == nil && c.NewestTime() > lineage.ClaimedAt {
+		return ops.Errorf(ops.InvalidRequest, "this cluster might reuse offsets, because cluster %s has run since the restore: "+
+			"once that cluster has stopped, %s", owner, remedy)
+	}
+	return err
 }
 
 // Abandon discards the archive, so that object deletion no longer waits for archiving. The bases and segments are deleted.
 func (a *Archiver) Abandon(ctx context.Context) error {
 	return a.inTerm(ctx, func(t *term) error {
+		if a.node.Lineage().Forked() {
+			return ops.Errorf(ops.InvalidRequest, "%v", errForked)
+		}
 		if state := a.node.Lineage().Archive; state != store.ArchiveOwned && state != store.ArchiveAbandoned {
 			return ops.Errorf(ops.InvalidRequest, "this cluster has no archive to abandon: its state is %s", state)
 		}
@@ -157,7 +193,7 @@ func (t *term) claimAs(ctx context.Context, own layout.Owner, lineage store.Line
 // to write the marker is only logged; clearAbandoned writes the marker later.
 func (t *term) abandon(ctx context.Context) error {
 	t.stopWriting()
-	t.cleared, t.forked = false, false
+	t.cleared = false
 	if err := t.bucket.Put(ctx, t.at.Abandoned(), []byte("\n")); err != nil {
 		t.logger.Warn("the archive is not yet marked as abandoned", "error", err)
 	}

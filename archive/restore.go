@@ -73,6 +73,7 @@ type restorer struct {
 	known   []layout.Owner // the owners before the replay began
 	claimed bool
 	point   Point
+	level   uint64 // the feature level of the replayed state
 
 	checkedIndex uint64 // the index of the last state whose objects were checked
 	checkedFile  uint64 // the objects of all files up to this ID exist
@@ -117,6 +118,7 @@ func (r *restorer) Stream(cluster, workDir string, install func(io.Reader, *stor
 		return err
 	}
 	r.point = Point(replayed.Point)
+	r.level = replayed.Machine.FeatureLevel()
 	snapshot, err := replayed.State.Snapshot()
 	if err != nil {
 		return err
@@ -239,7 +241,7 @@ func (r *restorer) Installed(state *datadir.Sending) error {
 	if r.ReadOnly {
 		return nil
 	}
-	timeMs, members := max(time.Now().UnixMilli(), r.point.TimeMs), layout.NewManifest([]raftnode.Peer{r.self})
+	timeMs, members := max(time.Now().UnixMilli(), r.point.TimeMs), layout.NewManifest([]raftnode.Peer{r.self}, r.level)
 	first := layout.Base{Index: state.Index(), TimeMs: timeMs, Nonce: layout.NewNonce()}
 	if _, err := r.bucket.WriteBase(r.ctx, layout.Location(r.cluster), first, state, members); err != nil {
 		return err

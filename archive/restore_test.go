@@ -210,7 +210,7 @@ func restoreBackup(t *testing.T, n *node, restore func(io.Reader, string, raftno
 	return c
 }
 
-func TestDrillIsReadOnlyUntilItClaims(t *testing.T) {
+func TestDrillIsReadOnlyUntilItIsRecoveredAndClaims(t *testing.T) {
 	simtime.Run(t, func(t *testing.T) {
 		for name, restoreDrill := range map[string]func(*node) server.Config{
 			"file": func(production *node) server.Config { return restoreFileReadOnly(t, production) },
@@ -234,7 +234,10 @@ func TestDrillIsReadOnlyUntilItClaims(t *testing.T) {
 			require.Zero(t, drill.objects.putCount(""))
 			production.mustRun("archiver")
 
-			require.NoError(t, drill.claim())
+			require.ErrorContains(t, drill.forceClaim(), "--read-only")
+			_, recovered := recoverCopy(t, drill)
+			drill = start(t, recovered)
+			require.NoError(t, drill.forceClaim())
 			drill.mustWrite()
 			drill.mustRun("archiver")
 			require.ErrorContains(t, production.run("archiver"), "has ended")

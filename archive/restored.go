@@ -2,16 +2,35 @@ package archive
 
 import (
 	"context"
+	"time"
 
 	"github.com/cpnode/cpnode/archive/internal/layout"
+	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/raftnode/datadir"
 	"github.com/cpnode/cpnode/store"
 )
 
+// ClaimFor claims the prefix for a cluster that was restored from a backup file and has not started yet, and ends all earlier owners. The
+// cluster's first leader completes the takeover. ClaimFor fails if replaced is no longer the newest claim.
+func ClaimFor(ctx context.Context, objects objectstore.Store, cluster string, replaced Owner) error {
+	b := layout.Bucket{Objects: objects}
+	owners, err := b.Owners(ctx)
+	if err != nil {
+		return err
+	}
+	if n := len(owners); n > 0 && owners[n-1] != layout.Owner(replaced) {
+		return errOvertaken(owners[n-1].ClusterID)
+	}
+	now := time.Now()
+	claim := layout.Claim{Format: layout.Format, ClaimedAt: now.UnixMilli(), LeaderEpoch: datadir.NextLeaderEpoch(0, now)}
+	return b.TakeOver(ctx, layout.NextOwner(owners, cluster, 0), claim)
+}
+
 // findOwner looks up the prefix's owner, and decides the archive state of a cluster restored from a backup file, or recovered from a node's
-// Raft log. Only a cluster recovered from the newest owner's Raft log takes over automatically, and a cluster recovered from any other log
-// becomes read-only. A restore from a backup may be a drill, which must not end the production cluster, so the restored cluster runs
-// without a claim.
+// Raft log. Only a cluster recovered from the newest owner's Raft log takes over automatically. A restore from a backup may be a drill,
+// which must not end the production cluster, so such a cluster takes over only if the restore has already claimed the prefix. Every other
+// cluster becomes read-only.
 func (t *term) findOwner(ctx context.Context, origin store.RestoreOrigin) error {
 	owners, err := t.bucket.Owners(ctx)
 	if err != nil {
@@ -23,8 +42,8 @@ func (t *term) findOwner(ctx context.Context, origin store.RestoreOrigin) error 
 	}
 	owner := others[len(others)-1].ClusterID
 	switch {
-	case origin.Backup:
-		return t.becomeUnclaimed(ctx, owner)
+	case origin.Backup && owners[len(owners)-1].ClusterID == string(t.at):
+		return t.takeOver(ctx)
 	case origin.ClusterID == owner:
 		return t.takeOverFromOrigin(ctx, owners, origin)
 	}
@@ -83,15 +102,5 @@ func (t *term) becomeReadOnly(ctx context.Context, owner string) error {
 		return err
 	}
 	t.logger.Warn("Produce requests are rejected", "reason", ops.NotOwner(t.node.Lineage()))
-	return nil
-}
-
-// becomeUnclaimed commits that the cluster has no archive, and that another cluster owns the prefix.
-func (t *term) becomeUnclaimed(ctx context.Context, owner string) error {
-	if err := t.update(ctx, ops.UpdateArchive{State: store.ArchiveNone, Other: owner}); err != nil {
-		return err
-	}
-	t.logger.Warn("this restored cluster accepts writes, but archives nothing and deletes no objects until cpnode archive claim "+
-		"ends the owner of its object store prefix", "owner", owner)
 	return nil
 }

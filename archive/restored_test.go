@@ -1,12 +1,14 @@
 package archive_test
 
 import (
+	"fmt"
 	"io"
 	"math"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -33,12 +35,16 @@ func recoverCopy(t *testing.T, n *node) (restarted *node, recovered server.Confi
 
 // setOther changes the lineage of a stopped node to what release 0.3.0 wrote.
 func setOther(t *testing.T, c server.Config, other string) {
+	changeLineage(t, c, func(l *store.Lineage) { l.Other = other })
+}
+
+func changeLineage(t *testing.T, c server.Config, change func(*store.Lineage)) {
 	s, err := store.Open(filepath.Join(c.Node.DataDir, datadir.StateFile), store.Options{})
 	require.NoError(t, err)
 	require.NoError(t, s.Update(func(tx *store.WriteTx) error {
 		lineage, err := tx.Lineage()
 		require.NoError(t, err)
-		lineage.Other = other
+		change(&lineage)
 		return tx.SetLineage(lineage)
 	}))
 	require.NoError(t, s.Close())
@@ -108,36 +114,45 @@ func TestDirectoriesOfAnEarlierReleaseKeepTheirMeaning(t *testing.T) {
 	})
 }
 
-func TestRestoredFileTakesWritesButDeletesAndArchivesNothing(t *testing.T) {
-	simtime.Run(t, func(t *testing.T) {
-		production := startOwner(t, newBucket())
-		theirs := production.mustWrite()
-		restored := start(t, restoreFile(t, production))
-		later, own := production.mustWrite(), restored.mustWrite()
-		restored.deleteRecords()
-		restored.mustRun("file-cleaner")
-		require.True(t, restored.exists(theirs) && restored.exists(own))
-		due, err := restored.Plane().GetFilesToDelete(t.Context(), &ops.GetFilesToDeleteRequest{MarkedBefore: math.MaxInt64})
-		require.NoError(t, err)
-		require.Empty(t, due.Files, "other cleaners obey too")
-		for _, key := range []string{later, "of-another-broker"} {
-			safe, err := restored.Plane().IsSafeToDeleteFile(t.Context(), &ops.IsSafeToDeleteFileRequest{ObjectKey: key})
-			require.NoError(t, err)
-			require.False(t, safe.Safe, key)
-		}
-		require.ErrorContains(t, restored.run("archiver"), "cpnode archive claim")
-		require.Zero(t, restored.objects.putCount(restored.id()))
-		require.Equal(t, []string{"unclaimed", production.id()}, []string{restored.status().State, restored.status().Owner})
-		production.mustRun("archiver")
+func TestRestoredFileIsReadOnlyUntilItOwnsThePrefix(t *testing.T) {
+	for _, wasUnclaimed := range []bool{false, true} {
+		t.Run(fmt.Sprint("left unclaimed by an earlier release: ", wasUnclaimed), func(t *testing.T) {
+			simtime.Run(t, func(t *testing.T) {
+				production := startOwner(t, newBucket())
+				theirs := production.mustWrite()
+				production.mustRun("archiver")
+				c := restoreFile(t, production)
+				if wasUnclaimed {
+					changeLineage(t, c, func(l *store.Lineage) { *l = store.Lineage{LeaderEpoch: l.LeaderEpoch, Other: production.id()} })
+				}
+				c.Objects = &view{Store: &slowStore{Store: production.objects.Store, perObject: 100 * time.Millisecond}}
+				restored := launch(t, c)
+				require.Error(t, restored.writeAsFirstThing())
+				restored.awaitReady()
+				requireReadOnly(t, restored.writeAsFirstThing())
+				restored.deleteRecords()
+				restored.mustRun("file-cleaner")
+				require.True(t, restored.exists(theirs))
+				due, err := restored.Plane().GetFilesToDelete(t.Context(), &ops.GetFilesToDeleteRequest{MarkedBefore: math.MaxInt64})
+				require.NoError(t, err)
+				require.Empty(t, due.Files, "other cleaners obey too")
+				require.Zero(t, restored.objects.putCount(restored.id()))
+				require.Equal(t, []string{"read-only", production.id()}, []string{restored.status().State, restored.status().Owner})
 
-		require.NoError(t, restored.claim())
-		restored.nextMillisecond()
-		restored.mustRun("file-cleaner")
-		require.False(t, restored.exists(theirs) || restored.exists(own))
-		restored.mustRun("archiver")
-		restored.requireRestorable()
-		require.ErrorContains(t, production.run("archiver"), "has ended")
-	})
+				require.ErrorContains(t, restored.claim(), "is running at")
+				production.mustRun("archiver")
+				require.NoError(t, production.Close())
+				if wasUnclaimed {
+					require.ErrorContains(t, restored.claim(), "by an earlier release")
+					return
+				}
+				require.NoError(t, restored.claim())
+				restored.mustWrite()
+				restored.mustRun("archiver")
+				restored.requireRestorable()
+			})
+		})
+	}
 }
 
 func restoreFileReadOnly(t *testing.T, n *node) server.Config {

@@ -180,7 +180,7 @@ func (w *writer) repair(ctx context.Context, s *scrub) error {
 // addMembers rewrites a base's manifest with the nodes' addresses. A standby node that is about to restore the cluster contacts the
 // addresses, to find nodes that are alive but have lost access to the bucket.
 func (w *writer) addMembers(ctx context.Context, b layout.Base) error {
-	return w.bucket.PutJSON(ctx, w.at.Manifest(b), layout.NewManifest(w.node.Status().Peers))
+	return w.bucket.PutJSON(ctx, w.at.Manifest(b), layout.NewManifest(w.node.Status().Peers, w.node.FeatureLevel()))
 }
 
 // requireBase makes a new base due, at or after the given index, to supersede corrupt objects.

@@ -114,9 +114,9 @@ const logInterval = time.Minute
 func (t *term) report(err error) {
 	h := &t.health
 	switch state := t.node.Lineage().Archive; {
-	// An owner whose archiving is disabled falls behind. A cluster that has abandoned its archive, is read-only or has ended has no
-	// restorable index or lag to report.
-	case state == store.ArchiveOwned && !t.config.Enable:
+	// An owner whose archiving is disabled falls behind, and so does a forked cluster, so that the alert on the lag fires. A cluster that
+	// has abandoned its archive, is otherwise read-only or has ended has no restorable index or lag to report.
+	case state == store.ArchiveOwned && !t.config.Enable, t.node.Lineage().Forked():
 		h.fallBehind()
 	case state == store.ArchiveAbandoned || ops.NotOwner(store.Lineage{Archive: state}) != nil:
 		h.change(func() { h.index, h.behindSince = 0, time.Time{} })

@@ -38,14 +38,18 @@ func lastEntry(ctx context.Context, b layout.Bucket, c *layout.Catalog) (*raft.L
 // Ahead reports whether a cluster's archive has committed entries that are missing from a Raft log recovered from a node of the cluster.
 // log gives the cluster ID, and the Raft term and index of the recovered log's last entry. Ahead also returns the archive's newest index.
 // As in a Raft election, Raft terms take precedence over indexes, because a deposed leader's log can be longer than the committed log. If
-// log has no term, only the indexes are compared.
+// log has no term, only the indexes are compared. An archive with a fork marker counts as ahead, because the log of either side may have
+// grown past the other side's entries.
 func Ahead(ctx context.Context, objects objectstore.Store, log store.RestoreOrigin) (ahead bool, newest uint64, _ error) {
 	b := layout.Bucket{Objects: objects}
 	c, err := b.Catalog(ctx, log.ClusterID)
 	if err != nil || c.Abandoned {
 		return false, 0, err
 	}
-	if newest = c.Tail(); newest > log.Index || log.Term == 0 {
+	if newest = c.Tail(); c.Forked {
+		return true, newest, nil
+	}
+	if newest > log.Index || log.Term == 0 {
 		return newest > log.Index, newest, nil
 	}
 	last, err := lastEntry(ctx, b, c)

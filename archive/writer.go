@@ -34,6 +34,7 @@ type writer struct {
 	end      uint64 // the newest restorable index, cached from catalog.End
 	// unverified is the highest index of any segment or base that appeared unexpectedly and could not be compared with the Raft log.
 	unverified uint64
+	forked     bool // the archive belongs to a different history than the Raft log
 
 	removedEnded bool // the archives of earlier owners have been deleted
 	scrubber     scrubber
@@ -136,7 +137,7 @@ func (w *writer) step(ctx context.Context, now bool) error {
 	var listErr error
 	if w.listDue || time.Since(w.listedAt) >= cmp.Or(w.config.ListInterval, defaultListInterval) {
 		listErr = w.list(ctx)
-		if err := w.recordFork(ctx); err != nil {
+		if err := w.forkErr(); err != nil {
 			return err
 		}
 		w.updateRestorable()
@@ -218,7 +219,7 @@ func (w *writer) startBase() {
 			return
 		}
 		defer backup.Release()
-		m := layout.NewManifest(w.node.Status().Peers)
+		m := layout.NewManifest(w.node.Status().Peers, w.node.FeatureLevel())
 		// A later leader compares this hash of the base's last log entry with its own log, to detect a fork.
 		m.Entry = w.fingerprintAt(backup.Index())
 		to := layout.Base{Index: backup.Index(), TimeMs: w.node.Now().UnixMilli(), Nonce: u.nonce}

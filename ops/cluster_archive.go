@@ -14,6 +14,9 @@ import (
 // restored. Such objects are never treated as orphans, and no commit may use such a key.
 const ArchivePrefix = "cpnode-archive/"
 
+// ForkLevel is the first feature level at which the state records that the cluster's log does not continue its archive.
+const ForkLevel = 13
+
 // IsArchiveKey reports whether an object belongs to the archive.
 func IsArchiveKey(objectKey string) bool { return strings.HasPrefix(objectKey, ArchivePrefix) }
 
@@ -53,7 +56,7 @@ type updateArchive = requestCommand[UpdateArchive, store.Lineage, *UpdateArchive
 // decide writes the lineage if the update changes it.
 func (r *UpdateArchive) decide(tx *store.ReadTx, nowMs int64) (decision[store.Lineage], error) {
 	before, err := tx.Lineage()
-	after := r.applyTo(before, nowMs)
+	after := r.applyTo(before, nowMs, rulesOf(tx))
 	if err != nil || after == before {
 		return decision[store.Lineage]{result: before}, err
 	}
@@ -64,13 +67,15 @@ func (r *UpdateArchive) decide(tx *store.ReadTx, nowMs int64) (decision[store.Li
 //
 //	any but ended  -> ended              another cluster has taken over the prefix; this is final
 //	any but ended  -> owned              with a higher claim
+//	any but ended  -> read-only          with store.ForkedOwner: the archive has entries that the log is missing
 //	owned          -> owned              with the same claim, to raise the floor
 //	owned          -> abandoned          the operator has given the archive up
 //	restored       -> none or read-only  a restored cluster has found out who owns its prefix
-func (r *UpdateArchive) applyTo(l store.Lineage, nowMs int64) store.Lineage {
+func (r *UpdateArchive) applyTo(l store.Lineage, nowMs int64, rules rules) store.Lineage {
 	switch {
 	case l.Archive == store.ArchiveEnded:
-	case r.State == store.ArchiveEnded:
+	case r.State == store.ArchiveEnded,
+		r.State == store.ArchiveReadOnly && r.Other == store.ForkedOwner && rules.recordsForks():
 		l.Archive = r.State
 		l.Other = r.Other
 	case r.State == store.ArchiveOwned && r.Claim > l.Claim:
@@ -114,6 +119,10 @@ func NotOwner(l store.Lineage) error {
 		}
 		return Errorf(ClusterReadOnly, "this cluster has ended: cluster %s has taken over its object store prefix; stop its nodes", l.Other)
 	case store.ArchiveReadOnly:
+		if l.Forked() {
+			return Errorf(ClusterReadOnly, "this cluster is read-only, because its archive has writes that its nodes are missing: "+
+				"the data directories were restored from a copy, or a copy of them has run; cpnode cluster status shows the remedy")
+		}
 		return Errorf(ClusterReadOnly, "this restored cluster is read-only: cluster %s owns its object store prefix; "+
 			"cpnode archive claim takes it over and ends that cluster", l.Other)
 	}

@@ -87,3 +87,6 @@ func (r rules) retiresFencedEpochs() bool { return r >= FastFencingLevel }
 
 // narrowsHolds reports whether a hold can be limited to the files of its backup.
 func (r rules) narrowsHolds() bool { return r >= store.NarrowHoldLevel }
+
+// recordsForks reports whether update-archive can make a cluster read-only whose log does not continue its archive.
+func (r rules) recordsForks() bool { return r >= ForkLevel }

@@ -146,7 +146,7 @@ type Config struct {
 	// reports that error. Joining an existing cluster does not call it.
 	MayForm func(context.Context) error
 	// AwaitOwner keeps a restored node from being ready until an archiver has determined which cluster owns its object
-	// store prefix.
+	// store prefix. It also makes the writes of clients wait until the archiver has called Node.AdmitWrites.
 	AwaitOwner bool
 	// Now is the wall clock from which log entries get their timestamps.
 	Now func() time.Time

@@ -13,9 +13,6 @@ import (
 // ErrCompacted is returned for an entry that the log no longer holds.
 var ErrCompacted = errors.New("the entry has been removed from the Raft log")
 
-// Lineage returns the row that records whether the state was restored and who owns the archive. It needs no transaction.
-func (n *Node) Lineage() store.Lineage { return n.fsm.Lineage() }
-
 // Now is the clock that stamps this node's entries.
 func (n *Node) Now() time.Time { return n.config.Now() }
 

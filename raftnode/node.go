@@ -38,6 +38,7 @@ type Node struct {
 	divergence *divergence
 	forwarding *forwarding
 	elections  *earlyElections
+	history    *historyGate
 
 	lock            *datadir.Lock // exclusive lock on the data directory
 	throttle        writeThrottle
@@ -97,6 +98,7 @@ func newNode(config Config) *Node {
 	n.repair = &repair{core: c, members: n.members}
 	n.divergence = &divergence{core: c, members: n.members}
 	n.forwarding = &forwarding{core: c, leadership: n.leadership}
+	n.history = newHistoryGate(c.config.AwaitOwner)
 	n.elections = newEarlyElections(c, n.leadership, n.members)
 	return n
 }

@@ -152,6 +152,9 @@ func (p *proposer) propose(cmd ops.Command) (any, error) {
 	if !ok {
 		return nil, fmt.Errorf("command %s has no operation", cmd.Op())
 	}
+	if err := n.awaitAdmission(p.ctx, op); err != nil {
+		return nil, err
+	}
 	background := op.Background || isContinuation
 	if background {
 		p.throttle()

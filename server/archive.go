@@ -19,6 +19,8 @@ import (
 // back it can be restored.
 const DefaultArchiveWindow = time.Hour
 
+var errComparingHistory = errors.New("this node is comparing its state with the archive in the object store")
+
 // durableStore reports whether the node has a store that can hold an archive.
 func (c *Config) durableStore() bool {
 	_, inMemory := c.Objects.(*objectstore.Memory)
@@ -38,7 +40,9 @@ func (w *workerSet) startArchiver() {
 	config.Enable = w.config.archives()
 	a := archive.NewArchiver(config, w.node, w.observed, w.logger, w.registry)
 	w.archiver = a
+	w.hasComparedHistory.Store(new(a.HasCompared))
 	w.node.WhileLeading(a.Run)
+	w.background(a.CompareAsFollower)
 	w.node.WhileLeading(w.warnOfAbandonedArchive)
 	if !w.config.runs(fileCleaner) {
 		w.leadUntilClose(w.raiseFloorForOthers)
@@ -112,8 +116,9 @@ func archiveStatus(l store.Lineage, s archive.Status) api.ArchiveStatus {
 		StoreFull: s.StoreFull,
 	}
 	switch {
-	case l.Unclaimed():
-		status.State = "unclaimed"
+	case l.Forked():
+		status.Owner = ""
+		status.Forked = true
 	case l.Archive == store.ArchiveRestored:
 		status.Owner = ""
 	case l.Archive == store.ArchiveOwned && s.Index == 0: // a new leader has not listed the archive yet

@@ -12,6 +12,7 @@ import (
 
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/archive"
+	"github.com/cpnode/cpnode/archive/liveness"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode"
@@ -61,7 +62,7 @@ func (s *Server) checkClaim(ctx context.Context, r *api.ArchiveClaimRequest) (ap
 		return found, ops.Errorf(ops.InvalidRequest, "cluster %s owns %s, and nothing shows that this cluster was restored from it: "+
 			"correct the object.store.* settings, the prefix included, and restart the nodes; to end that cluster permanently, run "+
 			"cpnode archive claim --force", owner, location)
-	case owner != "" && lineage.Unclaimed() && len(writers) > 0 && !hasClaim(owners, writers...):
+	case owner != "" && lineage.Archive == store.ArchiveReadOnly:
 		return found, s.checkOwnerIsDown(ctx, owner)
 	case owner != "", found.Missing == 0, lineage.Archive != store.ArchiveOwned && found.Missing < found.Checked:
 		return found, nil // a stale backup lacks some objects
@@ -72,11 +73,10 @@ func (s *Server) checkClaim(ctx context.Context, r *api.ArchiveClaimRequest) (ap
 		location, found.Missing, found.Checked, found.Needed)
 }
 
-// checkOwnerIsDown is for a cluster from a backup file whose records no owner of the prefix has written. The cluster may have moved
-// the backup's inline records to objects of its own, and then nothing shows whose backup that was.
+// checkOwnerIsDown keeps the claim of a read-only cluster, which may be a drill, from ending an owner that is running.
 func (s *Server) checkOwnerIsDown(ctx context.Context, owner string) error {
 	const askTimeout = 3 * time.Second
-	addrs, err := archive.NodesOf(ctx, s.observed, owner)
+	activity, err := archive.ActivityOf(ctx, s.observed, owner)
 	if err != nil {
 		return archiveError(err)
 	}
@@ -88,13 +88,17 @@ func (s *Server) checkOwnerIsDown(ctx context.Context, owner string) error {
 			self = member
 		}
 	}
-	addr, _ := s.findRunningNode(asking, self, owner, addrs) // lost machines do not respond
-	if addr == "" {
+	options, err := s.peerOptions(self)
+	if err != nil {
+		return archiveError(err)
+	}
+	check := liveness.Check{Cluster: owner, Nodes: activity.Nodes, Peer: options}
+	running, isRunning := errors.AsType[*liveness.RunningError](check.Run(asking))
+	if !isRunning { // lost machines do not respond
 		return ctx.Err()
 	}
-	return ops.Errorf(ops.InvalidRequest, "cluster %s owns the prefix and is running at %s, and nothing shows that the backup was its "+
-		"own: check the object.store.* settings, the prefix included; to end that cluster permanently, "+
-		"run cpnode archive claim --force", owner, addr)
+	return ops.Errorf(ops.InvalidRequest, "cluster %s owns the prefix and is running at %s: stop that cluster first, or end it "+
+		"permanently with cpnode archive claim --force", owner, running.Addr)
 }
 
 // mayReplace reports whether the store is the cluster's, or its owner the cluster's ancestor, as far as the state can tell. writers

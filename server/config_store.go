@@ -81,22 +81,31 @@ func (c *Config) validateStoreName() error {
 // LazyObjectStore returns the store that ObjectStore names, which is opened on first use, or nil if there is none. It fails if
 // the secret file cannot be read. The caller closes the store.
 func (c *Config) LazyObjectStore() (*objectstore.Lazy, error) {
-	config := c.namedStore()
-	if config.Type == NoObjectStore {
+	if c.namedStore().Type == NoObjectStore {
 		return nil, nil
 	}
-	config.Logger = cmp.Or(config.Logger, c.Logger)
-	if c.ObjectSecretFile != "" {
-		logger := cmp.Or(config.Logger, slog.New(slog.DiscardHandler))
-		secret, err := keyfiles.WatchSecret("the object store", logger, c.ObjectSecretFile, textfile.Secret)
-		if err != nil {
-			return nil, fmt.Errorf("object.store.secret.key.file: %w", err)
-		}
-		config.S3.SecretKey, config.RenewedSecretKey = secret.Current(), secret
+	config, err := c.ObjectStoreWithSecret()
+	if err != nil {
+		return nil, err
 	}
 	return objectstore.NewLazy(func(ctx context.Context) (objectstore.Store, error) {
 		ctx, cancel := context.WithTimeout(ctx, openTimeout)
 		defer cancel()
 		return objectstore.Open(ctx, config)
 	}), nil
+}
+
+// ObjectStoreWithSecret returns ObjectStore with the fields that its URL implies, and with the secret key from ObjectSecretFile.
+func (c *Config) ObjectStoreWithSecret() (objectstore.Config, error) {
+	config := c.namedStore()
+	config.Logger = cmp.Or(config.Logger, c.Logger)
+	if c.ObjectSecretFile != "" {
+		logger := cmp.Or(config.Logger, slog.New(slog.DiscardHandler))
+		secret, err := keyfiles.WatchSecret("the object store", logger, c.ObjectSecretFile, textfile.Secret)
+		if err != nil {
+			return config, fmt.Errorf("object.store.secret.key.file: %w", err)
+		}
+		config.S3.SecretKey, config.RenewedSecretKey = secret.Current(), secret
+	}
+	return config, nil
 }

@@ -115,8 +115,6 @@ func (s *Server) checkDecidesOnOrphans(ctx context.Context) error {
 		return fmt.Errorf("object.fence.retention.ms is below %d, so a late commit might not be rejected", minOrphanFence.Milliseconds())
 	case ops.NotOwner(lineage) != nil:
 		return ops.NotOwner(lineage)
-	case lineage.Unclaimed():
-		return fmt.Errorf("cluster %s owns the object store prefix", lineage.Other)
 	case lineage.Archive == store.ArchiveRestored:
 		return errors.New("this restored cluster has not yet looked for the owner of its object store prefix")
 	case lineage.Claim > 0 && s.archiver == nil:

@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/cpnode/cpnode/archive"
+	"github.com/cpnode/cpnode/archive/liveness"
 	"github.com/cpnode/cpnode/internal/base/sleep"
 	"github.com/cpnode/cpnode/internal/base/words"
 	"github.com/cpnode/cpnode/internal/health/problem"
@@ -117,6 +117,12 @@ func (s *Server) restore(ctx context.Context, note *datadir.RestoreNote) error {
 	s.logger.Info("all nodes are empty: replaying the archive", "cluster", before.ClusterID)
 	var choice error // that only the operator can make
 	confirmed := false
+	var source *liveness.Source
+	defer func() {
+		if source != nil {
+			source.Close()
+		}
+	}()
 	report, point, err := archive.Restore(ctx, archive.RestoreOptions{
 		Objects: s.objects,
 		OnLoss: func(loss archive.Loss) error {
@@ -129,6 +135,11 @@ func (s *Server) restore(ctx context.Context, note *datadir.RestoreNote) error {
 		BeforeClaim: func(t archive.Takeover) error {
 			if err := s.confirmLost(ctx, note, before, self, t.FormerNodes); err != nil {
 				return err
+			}
+			if before.Copy != nil && s.config.Objects == nil {
+				if source, err = s.checkSource(ctx, &before, self); err != nil {
+					return err
+				}
 			}
 			if choice != nil {
 				return choice
@@ -145,8 +156,7 @@ func (s *Server) restore(ctx context.Context, note *datadir.RestoreNote) error {
 	s.logger.Warn("restored from the archive; cpnode check --objects verifies the records", "from", point.ClusterID,
 		"cluster", report.ClusterID, "index", point.Index, "last_change", time.UnixMilli(point.TimeMs).UTC())
 	if before.Copy != nil {
-		s.logger.Warn("the prefix was a mirror's copy, so the old cluster was NOT ended: "+
-			"run cpnode archive end --cluster "+before.ClusterID+" on its own object store", "source", before.Copy.Source)
+		s.endSource(ctx, source, &before, report.ClusterID)
 	}
 	return datadir.RemoveRestoreNote(dir)
 }
@@ -237,51 +247,51 @@ func (s *Server) confirmLost(
 func (s *Server) confirmStopped(ctx context.Context, self raftnode.Peer, formerNodes []string, hasGrown func() (bool, error)) error {
 	cluster := s.config.RestoreClusterID
 	s.logger.Info("waiting to see whether a node of the lost cluster is still running", "cluster", cluster)
-	if err := s.askFormerNodes(ctx, self, formerNodes); err != nil {
-		return err
-	}
-	responded, err := storehealth.CallRoll(ctx, s.objects, cluster, s.config.StoreProbeInterval)
+	options, err := s.peerOptions(self)
 	if err != nil {
 		return err
 	}
-	grown, err := hasGrown()
-	if err != nil {
-		return err
+	check := liveness.Check{
+		Cluster: cluster, Nodes: formerNodes, Peer: options, Objects: s.objects,
+		RollCall: storehealth.RollCallWait(s.config.StoreProbeInterval), HasGrown: func(context.Context) (bool, error) { return hasGrown() },
 	}
-	if responded || grown {
-		return notLost("cluster " + cluster + " was running or being restored elsewhere")
-	}
-	return s.askFormerNodes(ctx, self, formerNodes) // one may have been restarting
+	return notLostIfRunning(check.Run(ctx))
 }
 
-// askFormerNodes finds a node of the lost cluster that is cut off from the bucket, and so misses the roll call.
-func (s *Server) askFormerNodes(ctx context.Context, self raftnode.Peer, addrs []string) error {
-	addr, err := s.findRunningNode(ctx, self, s.config.RestoreClusterID, addrs)
-	if addr != "" {
-		return notLost(fmt.Sprintf("a node of cluster %s was running at %s", s.config.RestoreClusterID, addr))
+// notLostIfRunning converts the evidence of a running cluster to a notLost, and returns any other error as it is.
+func notLostIfRunning(err error) error {
+	if running, ok := errors.AsType[*liveness.RunningError](err); ok {
+		return notLost(running.Error())
 	}
 	return err
 }
 
-// findRunningNode returns one of the addresses at which a node of the cluster responds, or "".
-func (s *Server) findRunningNode(ctx context.Context, self raftnode.Peer, cluster string, addrs []string) (string, error) {
+// checkSource looks for the lost cluster in the store that a mirror has copied from.
+func (s *Server) checkSource(ctx context.Context, copied *archive.Summary, self raftnode.Peer) (*liveness.Source, error) {
 	options, err := s.peerOptions(self)
 	if err != nil {
-		return "", err
+		return nil, err
 	}
-	running := make([]bool, len(addrs))
-	var asking sync.WaitGroup
-	for i, addr := range addrs {
-		asking.Go(func() {
-			other, err := peer.Identify(ctx, addr, options)
-			running[i] = err == nil && other.Cluster.String() == cluster
-		})
+	own, err := s.config.ObjectStoreWithSecret()
+	if err != nil {
+		return nil, err
 	}
-	asking.Wait()
-	if i := slices.Index(running, true); i >= 0 {
-		return addrs[i], nil
+	source, err := liveness.CheckSource(ctx, own, copied, options, func(time.Duration) {})
+	return source, notLostIfRunning(err)
+}
+
+// endSource tries to end the cluster that a mirror has copied here, and logs the outcome. source may be nil.
+func (s *Server) endSource(ctx context.Context, source *liveness.Source, copied *archive.Summary, by string) {
+	err := errors.New("the program that embeds this node supplies its object store")
+	if source != nil {
+		err = source.End(ctx, by)
 	}
-	return "", ctx.Err()
+	if err == nil {
+		s.logger.Info("ended the old cluster through its own object store", "source", copied.Copy.Source)
+		return
+	}
+	s.logger.Warn("the prefix was a mirror's copy, and the old cluster was NOT ended: "+
+		"run cpnode archive end --cluster "+copied.ClusterID+" on its own object store", "source", copied.Copy.Source, "error", err)
 }
 
 // peerOptions lets this node ask others who they are while it is not open.

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"strings"
+	"sync/atomic"
 	"syscall"
 
 	"github.com/cpnode/cpnode/api"
@@ -22,6 +23,8 @@ type Server struct {
 	plane     *api.Embedded
 	archiver  *archive.Archiver // nil without a durable object store
 	highWater *highwater.Keeper // nil without a durable store
+	// hasComparedHistory is the archiver's HasCompared. It is atomic because the readiness is polled before the workers start.
+	hasComparedHistory atomic.Pointer[func() bool]
 
 	// restoreIgnored is why Config.RestoreClusterID had no effect at the start; nil if it had, or was not meant for this node.
 	restoreIgnored error
@@ -104,7 +107,13 @@ func (s *Server) mayServe() error {
 	if s.monitor != nil && !s.monitor.Compared() {
 		return errComparingStores
 	}
-	return s.ownStore.err()
+	if err := s.ownStore.err(); err != nil {
+		return err
+	}
+	if hasCompared := s.hasComparedHistory.Load(); s.config.durableStore() && (hasCompared == nil || !(*hasCompared)()) {
+		return errComparingHistory
+	}
+	return nil
 }
 
 // WaitReady blocks until Ready returns nil, the server stops, or ctx ends.

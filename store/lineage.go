@@ -15,7 +15,7 @@ const (
 	ArchiveAbandoned ArchiveState = 2
 	// ArchiveRestored means that the cluster was restored or recovered, and has not yet checked who owns the prefix.
 	ArchiveRestored ArchiveState = 3
-	// ArchiveReadOnly means that the cluster was restored onto a prefix that another cluster owns.
+	// ArchiveReadOnly means that the cluster was restored onto a prefix that another cluster owns, or is Lineage.Forked.
 	ArchiveReadOnly ArchiveState = 4
 	// ArchiveEnded means that another cluster has taken over the prefix. This state is final.
 	ArchiveEnded ArchiveState = 5
@@ -31,7 +31,8 @@ type Lineage struct {
 	// LeaderEpoch is the epoch that the latest restore or recovery began.
 	LeaderEpoch int32
 	Archive     ArchiveState
-	// Claim is the number of this cluster's claim on the prefix, and ClaimedAt its time in Unix ms.
+	// Claim is the number of this cluster's claim on the prefix, and ClaimedAt its time in Unix ms. Until a restored or
+	// recovered cluster has a claim, ClaimedAt is the time of its offset gap, or 0 if the cluster has no gap.
 	Claim     uint64
 	ClaimedAt int64
 	// Floor is the oldest log index that can be restored; 0 until it is first raised.
@@ -39,12 +40,18 @@ type Lineage struct {
 	// Inherits means that the cluster may delete objects whose keys have the id of an earlier cluster.
 	Inherits bool
 	// Other is the RestoreOrigin in ArchiveRestored. In ArchiveReadOnly and ArchiveEnded, and if Unclaimed, it is the id of the
-	// cluster that owns the prefix.
+	// cluster that owns the prefix, or ForkedOwner.
 	Other string
 }
 
-// Unclaimed reports whether the cluster was restored from a backup file onto a prefix that another cluster owns. It
-// accepts writes, but has no archive and deletes no files.
+// ForkedOwner is Lineage.Other in a cluster that is Forked.
+const ForkedOwner = "(forked)"
+
+// Forked reports whether the cluster is read-only because its own archive has entries that are missing from its Raft log.
+func (l Lineage) Forked() bool { return l.Archive == ArchiveReadOnly && l.Other == ForkedOwner }
+
+// Unclaimed reports whether a release before 0.9.0 restored the cluster from a backup file onto a prefix that another cluster
+// owns. Nodes treat such a cluster as read-only, but its log may have writes from that release.
 func (l Lineage) Unclaimed() bool { return l.Archive == ArchiveNone && l.Other != "" }
 
 // Lineage returns the lineage row, or the zero value if there is none.

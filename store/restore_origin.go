@@ -9,8 +9,7 @@ import (
 // that the row keeps its format. Release 0.3.0 wrote a cluster id or nothing there. That release interprets any other
 // text as the id of a cluster that is not the owner, and becomes read-only.
 type RestoreOrigin struct {
-	// Backup means that the state came from a backup file, and that the cluster accepts writes even if another owns the
-	// prefix.
+	// Backup means that the state came from a backup file, or is otherwise known to be older than the archive.
 	Backup bool
 	// ClusterID is the cluster that was recovered.
 	ClusterID string

@@ -235,7 +235,7 @@ func archiveRestore(ctx context.Context, r *run) error {
 			return p.command(ctx, slices.Concat([]string{"restore", "--node-id", "a", "--data-dir", filepath.Join(p.dir, dir)}, from, store)...)
 		}
 		fromFile, fileMemory, fileErr := restore("from-file", backup)
-		fromBucket, bucketMemory, bucketErr := restore("from-bucket", "--from-bucket", "--yes")
+		fromBucket, bucketMemory, bucketErr := restore("from-bucket", "--from-bucket", "--yes", "--force")
 		if err := errors.Join(fileErr, bucketErr); err != nil {
 			return err
 		}

@@ -58,7 +58,7 @@ func largeState(ctx context.Context, r *run) error {
 
 	restored := filepath.Join(p.dir, "restored")
 	defer os.RemoveAll(restored)
-	restore := []string{"restore", "--from-bucket", "--yes", "--node-id", node.ID, "--data-dir", restored}
+	restore := []string{"restore", "--from-bucket", "--yes", "--force", "--node-id", node.ID, "--data-dir", restored}
 	took, memory, err := p.command(ctx, slices.Concat(restore, storeFlags(node))...)
 	if err != nil && !strings.Contains(err.Error(), "All are missing") { // that is its last step
 		return err

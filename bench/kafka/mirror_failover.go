@@ -72,7 +72,7 @@ func (f *farRegion) restoreNode(ctx context.Context) (err error) {
 	}
 	f.addrs = f.cluster.KafkaAddrs()
 	identity := []string{"--data-dir", node.Dir, "--node-id", node.ID, "--raft-advertise", node.RaftAddr}
-	restore := slices.Concat([]string{"restore", "--from-bucket", "--yes"}, identity, storeFlags(node))
+	restore := slices.Concat([]string{"restore", "--from-bucket", "--yes", "--force"}, identity, storeFlags(node))
 	if _, _, err := f.command(ctx, restore...); err != nil {
 		return err
 	}

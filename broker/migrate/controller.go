@@ -115,15 +115,7 @@ func (c *Controller) enabled() error {
 	case c.config.Objects == nil:
 		return invalid("the leader has no object store: set object.store.type on all nodes, and restart them")
 	}
-	return ownsBucket(c.config.Lineage())
-}
-
-// ownsBucket keeps a restore drill from fencing production.
-func ownsBucket(lineage store.Lineage) error {
-	if lineage.Unclaimed() {
-		return invalid("this restored cluster does not manage migrations until cpnode archive claim makes it replace %s", lineage.Other)
-	}
-	return ops.NotOwner(lineage)
+	return ops.NotOwner(c.config.Lineage()) // a restore drill must not fence production
 }
 
 func invalid(format string, args ...any) error {

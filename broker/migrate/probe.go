@@ -12,6 +12,7 @@ import (
 	"github.com/cpnode/cpnode/broker/internal/migration/source"
 	"github.com/cpnode/cpnode/broker/migrate/internal/admin"
 	"github.com/cpnode/cpnode/internal/base/sleep"
+	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 )
 
@@ -52,7 +53,7 @@ func (p *Probe) Run(ctx context.Context) {
 }
 
 func (p *Probe) probe(ctx context.Context, s *source.Source) (clusterID string, err error) {
-	if err := ownsBucket(p.lineage()); err != nil {
+	if err := ops.NotOwner(p.lineage()); err != nil {
 		return "", err
 	}
 	return admin.Probe(ctx, s, p.sourceFile)

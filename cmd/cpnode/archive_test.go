@@ -92,7 +92,7 @@ func TestRestoreFromBucket(t *testing.T) {
 	}
 	require.NotContains(t, run("archive", "status").stdout, "claim 2", "nothing was claimed without a yes")
 
-	r := restore("--from-bucket", "--yes", "-o", "json")
+	r := restore("--from-bucket", "--yes", "--force", "-o", "json")
 	require.Equal(t, exitOK, r.code, r.stderr)
 	var restored struct {
 		raftnode.RestoreReport
@@ -139,12 +139,12 @@ func TestRestoreAndRecoverSayWhatTheOwnerMeans(t *testing.T) {
 	require.Empty(t, cpnode(t, "recover", "--dry-run", c.Node.DataDir, storeFlag).stderr)
 
 	for flag, status := range map[string]string{
-		"--read-only=false": "archive: unclaimed; nothing is", "--read-only": "archive: read-only",
+		"--read-only=false": "archive: read-only", "--read-only": "archive: read-only",
 	} {
 		dir := t.TempDir()
 		r := cpnode(t, "restore", file, "--data-dir", dir, "--node-id", "a", storeFlag, flag)
 		require.Equal(t, exitOK, r.code, r.stderr)
-		require.Equal(t, flag != "--read-only", strings.Contains(r.stderr, "accepts writes, but archives nothing and deletes no objects"))
+		require.Equal(t, flag != "--read-only", strings.Contains(r.stderr, "the new cluster is read-only until"))
 		serve(dir, func(_ *server.Server, endpoint string) {
 			require.Contains(t, cpnode(t, "cluster", "status", endpoint).stdout, status)
 			require.Contains(t, cpnode(t, "check", "--objects", "--delete", "--yes", endpoint, storeFlag).stderr, "deletes nothing")
@@ -247,11 +247,14 @@ func TestClaimOnAForkSaysThatItCannotHelp(t *testing.T) {
 	c.while(func(_ *server.Server, at string) {
 		runSteps(t, []step{
 			{exitFailed, "", "worker run archiver" + at, "restored from a copy"},
-			{exitFailed, "", "archive claim --yes" + at, "a claim alone changes nothing: .* archive abandon"},
+			{exitFailed, "", "archive claim --yes" + at, "a claim alone changes nothing: .* cpnode recover"},
 			{exitOK, "", "archive status --object.store.url file://" + c.config.ObjectStore.Directory + "/prod", "FORKED"},
-			{exitOK, "", "archive abandon --yes" + at, "^warning: the archive may have records that are missing.*\n.*abandoned"},
-			{exitOK, "", "archive claim --yes" + at, "owns"},
+			{exitFailed, "", "archive abandon --yes" + at, "discard those entries with cpnode recover"},
 		})
+	})
+	mustRun(t, "recover", old, "--yes", "--object.store.url=file://"+c.bucket())
+	c.while(func(_ *server.Server, at string) {
+		runSteps(t, []step{{exitOK, "", "archive claim --yes" + at, "owns"}})
 	})
 }
 
@@ -307,7 +310,7 @@ func TestRestoredClusterClaimsWithoutForceOnlyFromItsAncestor(t *testing.T) {
 		c.config.ObjectStore = owner.config.ObjectStore
 		mustRun(t, "restore", file, "--data-dir", c.config.Node.DataDir, "--node-id=a")
 		c.while(func(s *server.Server, at string) {
-			require.Eventually(t, func() bool { return s.Node().Lineage().Unclaimed() }, time.Minute, time.Millisecond)
+			require.Equal(t, store.ArchiveReadOnly, s.Node().Lineage().Archive)
 			require.Contains(t, typing(t, code, "", "archive claim --yes"+at), " owns ")
 		})
 	}
@@ -365,11 +368,10 @@ func TestABackupOfUnknownOriginEndsARunningOwnerOnlyWithForce(t *testing.T) {
 	t.Parallel()
 	prod, stage, restored, file := newClaimant(t), newClaimant(t), newClaimant(t), filepath.Join(t.TempDir(), "backup")
 	stage.while(func(_ *server.Server, at string) { typing(t, exitOK, "", "backup "+file+at) })
-	mustRun(t, "restore", file, "--data-dir", restored.config.Node.DataDir, "--node-id=a")
 	restored.config.ObjectStore = prod.config.ObjectStore
 	claim := func(want int, output string) {
 		restored.while(func(s *server.Server, at string) {
-			require.Eventually(t, func() bool { return s.Node().Lineage().Unclaimed() }, time.Minute, time.Millisecond)
+			require.Equal(t, store.ArchiveReadOnly, s.Node().Lineage().Archive)
 			runSteps(t, []step{{want, "", "archive claim --yes" + at, output}})
 			require.True(t, want != exitOK || statusOfArchive(t, s).Problem == "", "the claim has ended the problem")
 		})
@@ -378,12 +380,9 @@ func TestABackupOfUnknownOriginEndsARunningOwnerOnlyWithForce(t *testing.T) {
 	require.NoError(t, err)
 	prod.config.Node.RaftAddr = raftAddr
 	prod.commit()
-	key := restored.id() + "/1700000000000-0123456789abcdef/0000000001"
-	require.NoError(t, os.MkdirAll(filepath.Dir(filepath.Join(prod.config.ObjectStore.Directory, "prod", key)), 0o700))
-	restored.config.Archive.Enable = false // commit would run the archiver
-	restored.commit(key)
-	restored.config.Archive.Enable = true
-	prod.while(func(*server.Server, string) {
+	prod.while(func(_ *server.Server, at string) {
+		typing(t, exitOK, "", "worker run archiver"+at)
+		mustRun(t, "restore", file, "--data-dir", restored.config.Node.DataDir, "--node-id=a")
 		claim(exitFailed, "is running at .* archive claim --force")
 	})
 	claim(exitOK, "owns")

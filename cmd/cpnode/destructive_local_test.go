@@ -75,7 +75,7 @@ func ownersOf(t *testing.T, dir string) []archive.Owner {
 }
 
 func restoreArgs(objects, dir string) []string {
-	return []string{"restore", "--from-bucket", "--node-id=a", "--data-dir=" + dir, "--object.store.url=file://" + objects}
+	return []string{"restore", "--from-bucket", "--force", "--node-id=a", "--data-dir=" + dir, "--object.store.url=file://" + objects}
 }
 
 func restoreOfAnotherCluster(t *testing.T) {

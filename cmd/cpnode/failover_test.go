@@ -115,7 +115,9 @@ func TestFailoverEndsTheOldClusterLater(t *testing.T) {
 	empty.config.ObjectStore.Prefix = ""
 	empty.requireEnds("which is a mirror's copy of file://", nil)
 
-	said := typing(t, exitOK, "", restoreLine(t, copied))
+	require.NoError(t, os.Rename(old.bucket(), old.bucket()+"-unreachable"))
+	said := typing(t, exitOK, "", withoutForce(restoreLine(t, copied)))
+	require.NoError(t, os.Rename(old.bucket()+"-unreachable", old.bucket()))
 	require.Contains(t, said, "the old cluster "+id+" was NOT ended")
 	runSteps(t, []step{
 		{exitOK, "", "archive status" + atCopy, `(?s)^claim 1: .*replaced here.*claim 2: .*\(owner\)`},

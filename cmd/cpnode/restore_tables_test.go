@@ -80,7 +80,7 @@ func TestRestoreAndVerifyNameATableThatLacksItsMetadata(t *testing.T) {
 	}
 	unconfirmed := run("restore", "--from-bucket", "--data-dir", t.TempDir(), "--node-id", "a")
 	require.Regexp(t, `(?s)warning: table orders is DAMAGED.*Take over the prefix`, unconfirmed.stderr)
-	for _, source := range [][]string{{backup}, {"--from-bucket", "--yes"}} {
+	for _, source := range [][]string{{backup}, {"--from-bucket", "--yes", "--force"}} {
 		restored := run(slices.Concat([]string{"restore", "--data-dir", t.TempDir(), "--node-id", "a"}, source)...)
 		require.Equal(t, exitOK, restored.code, restored.stderr)
 		require.Contains(t, restored.stderr, "warning: table orders is DAMAGED")

@@ -72,8 +72,13 @@ func (s *scenario) addGeneration(c *localcluster.Cluster, storeFlags []string) *
 	return g
 }
 
-// restore creates the data directory of a generation's first node.
+// restore creates the data directory of a generation's first node. It does not wait to see whether the previous generation is running.
 func (s *scenario) restore(ctx context.Context, g *generation, flags ...string) error {
+	return s.restoreUnlessRunning(ctx, g, append([]string{"--force"}, flags...)...)
+}
+
+// restoreUnlessRunning is restore without --force.
+func (s *scenario) restoreUnlessRunning(ctx context.Context, g *generation, flags ...string) error {
 	first := g.Nodes[0]
 	first.Flags = nil
 	var result struct {

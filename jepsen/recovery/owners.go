@@ -24,7 +24,10 @@ func (s *scenario) restoreInBackground(ctx context.Context, g *generation) <-cha
 
 // restoreBesideOwner restores while the old cluster works. On S3 the claim is held until that one has archived more.
 func (s *scenario) restoreBesideOwner(ctx context.Context) {
-	old, next, began := s.current, s.newGeneration(), time.Now()
+	old, next := s.current, s.newGeneration()
+	err := s.restoreUnlessRunning(ctx, next)
+	must.Hold(err != nil && strings.Contains(err.Error(), "was running"), "a restore without --force has not spared the owner: %w", err)
+	began := time.Now()
 	archived := s.bucket.archiveOf(ctx, old.id).Tail
 	if s.bucket.s3 == nil {
 		must.Do(s.restore(ctx, next))

@@ -34,6 +34,7 @@ func (t *Testbed) RestoreFrom(ctx context.Context, source []string, prepare func
 	first := t.Nodes[0]
 	first.Flags = nil
 	args := []string{"restore", "--data-dir", first.Dir, "--node-id", first.ID, "--raft-advertise", first.RaftAddr}
+	args = append(args, "--force") // the nodes are killed, so no wait is needed
 	args = slices.Concat(args, source, t.StoreFlags)
 	must.Retry(ctx, "the restore", func() { must.Do(cluster.RunJSON(ctx, new(any), t.Binary(), args...)) })
 	if prepare != nil {

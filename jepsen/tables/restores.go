@@ -73,11 +73,9 @@ func (s *scenario) restoreBackup(ctx context.Context) {
 	s.restore(ctx, s.claim, backup)
 }
 
-// claim demands that a cluster leaves the folder as it is while it has a backlog, and then makes it the owner.
+// claim demands that a cluster leaves the folder as it is while the cluster is read-only, and then makes it the owner.
 func (s *scenario) claim(ctx context.Context, before paths) {
-	must.Await(ctx, "a backlog", func() bool {
-		return slices.ContainsFunc(s.describe(ctx).Partitions, func(p ops.TablePartition) bool { return p.PendingOffsets() > 50 })
-	})
+	must.Sleep(ctx, sweepTime)
 	if now := s.files.list(ctx); !maps.Equal(now, before) {
 		s.violations.Add(NotOwner, "the folder had %d files, and has %d", len(before), len(now))
 	}
@@ -102,10 +100,10 @@ func (s *scenario) restore(ctx context.Context, started func(context.Context, pa
 	}, pace)
 	// The restored node has started without peers. It needs them if a fault wipes it.
 	s.Nodes[0].Flags = slices.Concat(s.Nodes[0].Flags, []string{"--peers", localcluster.Peers(s.Nodes...)})
-	s.clients = startClients(ctx, s.KafkaAddrs(), &s.values)
 	if started != nil {
 		started(ctx, s.files.listed)
 	}
+	s.clients = startClients(ctx, s.KafkaAddrs(), &s.values)
 	s.checkRows(ctx, t, rows)
 	s.counts[restores]++
 	s.check(ctx)

@@ -20,7 +20,7 @@ const (
 	ErasedInFile  = "a file still has an erased row"
 	FileGone      = "a file of a snapshot is gone"
 	FalseDamage   = "an intact table is reported as damaged"
-	NotOwner      = "an unclaimed cluster has changed a table"
+	NotOwner      = "a read-only cluster has changed a table"
 )
 
 type position struct {

@@ -125,7 +125,7 @@ func (r *round) restoreNodes(ctx context.Context) {
 	// A restored node starts without peers. It needs them again when a later fault wipes it.
 	defer func(peers []string) { first.Flags = peers }(first.Flags)
 	first.Flags = nil
-	args := strings.Fields("restore --from-bucket --yes --node-id " + first.ID + " --raft-advertise " + first.RaftAddr)
+	args := strings.Fields("restore --from-bucket --yes --force --node-id " + first.ID + " --raft-advertise " + first.RaftAddr)
 	must.Do(cluster.RunJSON(ctx, &struct{}{}, first.Binary, slices.Concat(args, []string{"--data-dir", first.Dir}, r.StoreFlags)...))
 	for _, n := range r.Nodes {
 		must.Do(n.Start())

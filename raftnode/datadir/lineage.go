@@ -91,11 +91,14 @@ func setLineage(tx *store.WriteTx, lineage *store.Lineage, origin store.RestoreO
 	case origin.Backup:
 	case before.Archive == store.ArchiveRestored: // a repeated recovery keeps its original origin
 		origin = before.Origin()
-	case before.Unclaimed(): // the cluster accepted writes without owning the prefix, and continues to do so
+	case before.Forked(): // the log may have grown past the archive, but is missing its entries as a backup would
 		origin = store.RestoreOrigin{Backup: true}
 	}
-	epoch := NextLeaderEpoch(before.LeaderEpoch, time.Now())
-	return tx.SetLineage(store.Lineage{LeaderEpoch: epoch, Archive: store.ArchiveRestored, Other: origin.String()})
+	now := time.Now()
+	epoch := NextLeaderEpoch(before.LeaderEpoch, now)
+	return tx.SetLineage(store.Lineage{
+		LeaderEpoch: epoch, Archive: store.ArchiveRestored, ClaimedAt: now.UnixMilli(), Other: origin.String(),
+	})
 }
 
 // fenceNodeBrokers fences the brokers that ran inside the former cluster's nodes. They may still be running, and clients
@@ -177,6 +180,7 @@ func makeReadOnly(s *store.Store, owner string) error {
 		}
 		lineage.Archive = store.ArchiveReadOnly
 		lineage.Other = owner
+		lineage.ClaimedAt = 0
 		return tx.SetLineage(lineage)
 	})
 }

@@ -140,11 +140,12 @@ func TestRestoreEndsStreamsMembershipsAndKeepsTheTopology(t *testing.T) {
 	}))
 }
 
-// With the origin of a recovery it would become read-only, since it is not the owner.
-func TestAnUnclaimedClusterIsRecoveredAsOne(t *testing.T) {
+// With the origin of a recovery, the cluster would take over once its log has grown past the archive.
+func TestAForkedClusterIsRecoveredLikeABackup(t *testing.T) {
 	s := formerState(t, ops.FeatureLevel, 1, 0)
-	require.NoError(t, s.Update(func(tx *store.WriteTx) error { return tx.SetLineage(store.Lineage{LeaderEpoch: 1, Other: "owner"}) }))
-	mustBeginLineage(t, s, store.RestoreOrigin{ClusterID: "unclaimed", Term: 2, Index: 9})
+	forked := store.Lineage{LeaderEpoch: 1, Archive: store.ArchiveReadOnly, Other: store.ForkedOwner}
+	require.NoError(t, s.Update(func(tx *store.WriteTx) error { return tx.SetLineage(forked) }))
+	mustBeginLineage(t, s, store.RestoreOrigin{ClusterID: "forked", Term: 2, Index: 9})
 	require.NoError(t, s.View(func(tx *store.ReadTx) error {
 		lineage, err := tx.Lineage()
 		require.Equal(t, store.RestoreOrigin{Backup: true}, lineage.Origin())

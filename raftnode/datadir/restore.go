@@ -29,6 +29,8 @@ type RestoreReport struct {
 	FeatureLevel uint64 `json:"feature_level"`
 	// RaisedFrom is the feature level of the restored state, if the restore has raised that level to FeatureLevel.
 	RaisedFrom uint64 `json:"raised_from_level,omitempty"`
+	// FormerClusterID is the cluster whose state was restored.
+	FormerClusterID string `json:"-"`
 }
 
 // Restore creates the data directory of a single-node cluster from a backup. The log continues after the backup's index.
@@ -133,6 +135,7 @@ func restoreInto(origin Origin, dir string, self peer.Peer, gap GapOptions) (r R
 	return RestoreReport{
 		NodeID: self.ID, ClusterID: id.Cluster.String(), Index: m.AppliedIndex, Term: m.AppliedTerm,
 		Digest: m.Digest.String(), FeatureLevel: raised.To, RaisedFrom: raisedFrom(raised),
+		FormerClusterID: peer.ClusterID(m.ClusterID).String(),
 	}, errors.Join(id.Save(dir), os.RemoveAll(work))
 }
 
@@ -145,7 +148,7 @@ func raisedFrom(raised ops.FeatureLevelRaised) uint64 {
 }
 
 // restoreState creates the new cluster's state file, and records the rollback in id.Doubt. It returns the metadata of the state as
-// it was received, with the new cluster ID.
+// it was received.
 func restoreState(
 	origin Origin, dir string, id *Identity, addr string, gap GapOptions,
 ) (m store.Meta, raised ops.FeatureLevelRaised, err error) {
@@ -162,8 +165,8 @@ func restoreState(
 		var former peer.ClusterID
 		err := s.Update(func(tx *store.WriteTx) (err error) {
 			former = tx.Meta().ClusterID
-			tx.SetClusterID(id.Cluster)
 			m = tx.Meta()
+			tx.SetClusterID(id.Cluster)
 			id.Doubt, err = rollbackNote(&tx.ReadTx)
 			return errors.Join(err, ops.Supported(m.FeatureLevel))
 		})

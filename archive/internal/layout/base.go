@@ -28,14 +28,16 @@ type Manifest struct {
 	// Entry is the fingerprint of the log entry at the base's index, if the log still had that entry. Releases before 0.5.0 did not
 	// write this field.
 	Entry string `json:"entry,omitempty"`
+	// FeatureLevel is the cluster's feature level. Releases before 0.9.0 did not write this field.
+	FeatureLevel uint64 `json:"feature_level,omitempty"`
 }
 
 // maxMemberBytes limits the total size of the addresses, so that a manifest stays below MaxNoteBytes even if JSON escapes every byte.
 const maxMemberBytes = 600
 
 // NewManifest returns a base's manifest with the Raft addresses of as many members as fit into maxMemberBytes.
-func NewManifest(members []raftnode.Peer) Manifest {
-	m := Manifest{Format: Format}
+func NewManifest(members []raftnode.Peer, featureLevel uint64) Manifest {
+	m := Manifest{Format: Format, FeatureLevel: featureLevel}
 	size := 0
 	for _, p := range members {
 		if size += len(p.Addr) + 1; size <= maxMemberBytes {

@@ -140,6 +140,17 @@ func (c *Catalog) Tail() (index uint64) {
 	return max(index, newest.Index)
 }
 
+// NewestTime returns the latest time of any segment or base, in Unix ms.
+func (c *Catalog) NewestTime() (timeMs int64) {
+	for _, s := range c.Segments {
+		timeMs = max(timeMs, s.timeMs)
+	}
+	for _, b := range c.Bases {
+		timeMs = max(timeMs, b.TimeMs)
+	}
+	return timeMs
+}
+
 // SettledTail returns the highest index in the archive, like Tail, but ignores segments uploaded in parallel with an earlier segment whose
 // upload never completed. A gap before the returned index is a lost segment, whereas a gap after the returned index is simply the end of
 // the archive. For example, suppose that the segments 1-10 and 21-30 exist. If the second segment has a Stored of 10, the segment was

@@ -132,8 +132,9 @@ var (
 	ClusterReadOnly = define("cluster_read_only", degraded, "this restored cluster is read-only",
 		"After a drill, stop this cluster. If the other cluster's archive is newer (`cpnode archive status`), "+
 			"use `cpnode restore --from-bucket`. To replace the other cluster and discard its archive, run `cpnode archive claim`.")
-	ClusterUnclaimed = define("cluster_unclaimed", degraded, "this restored cluster archives nothing and deletes no objects",
-		"After a drill, stop this cluster. To replace the other cluster and discard its archive, run `cpnode archive claim`.")
+	ClusterRolledBack = define("cluster_rolled_back", degraded, "this cluster is read-only, because it is missing archived writes",
+		"To keep those writes, stop the nodes, empty their data directories, and run `cpnode restore --from-bucket`. "+
+			"To discard those writes, stop the nodes and any other copy, and run `cpnode recover` and then `cpnode archive claim`.")
 	ClusterForked = define("cluster_forked", degraded, "no objects are deleted",
 		"Keep the copy that has your records, and stop the other copy permanently. Then run `cpnode archive claim`.")
 	ForeignStore = define("foreign_store", degraded, "the leader has another cluster's object store",

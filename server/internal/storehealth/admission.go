@@ -214,7 +214,7 @@ func (a *nodeAdmission) survey(ctx context.Context) *survey {
 	}
 	lineage := a.node.Lineage()
 	owner := status.ClusterID
-	if ops.NotOwner(lineage) != nil { // the nodes of a read-only cluster upload no markers
+	if ops.NotOwner(lineage) != nil && !lineage.Forked() { // the nodes of a read-only cluster upload no markers
 		owner = lineage.Other
 	}
 	if len(s.sharing) < s.nodes-1 && s.failure == nil {

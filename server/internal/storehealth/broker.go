@@ -172,7 +172,7 @@ func (b *BrokerStore) findMarker(ctx context.Context, opts ...api.Option) error 
 // 0 means that this cluster has made no claim yet.
 func (b *BrokerStore) findClaim(ctx context.Context) error {
 	owner, lineage := b.cluster.ClusterID(), b.cluster.Lineage()
-	if ops.NotOwner(lineage) != nil {
+	if ops.NotOwner(lineage) != nil && !lineage.Forked() {
 		owner = lineage.Other
 	} else if lineage.Claim == 0 {
 		return errNoMarker

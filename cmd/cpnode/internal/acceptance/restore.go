@@ -48,12 +48,13 @@ func (r *run) destroyCluster() error {
 	return nil
 }
 
-// restore recreates the first node from the current store, and has the others join it.
+// restore recreates the first node from the current store, and has the others join it. The test has killed the nodes itself, so
+// --force skips the wait for them.
 func (r *run) restore(ctx context.Context, flags ...string) error {
 	r.activity = "restoring the first node"
 	first := r.cluster.Nodes[0]
 	args := []string{
-		"restore", "--from-bucket", "--yes", "--config", r.current.configFile,
+		"restore", "--from-bucket", "--yes", "--force", "--config", r.current.configFile,
 		"--data-dir", first.Dir, "--node-id", first.ID, "--raft-advertise", first.RaftAddr,
 	}
 	if err := r.cluster.command(ctx, slices.Concat(args, flags)...); err != nil {

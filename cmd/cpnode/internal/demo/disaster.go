@@ -31,6 +31,7 @@ func (s *runner) restore(ctx context.Context) error {
 	first := s.cluster.nodes[0]
 	args := []string{
 		"restore", "--from-bucket", "--yes", "--data-dir", first.Dir, "--node-id", first.ID, "--raft-advertise", first.RaftAddr,
+		"--force", // the demo has killed the nodes, and need not wait for them
 	}
 	cmd := exec.CommandContext(ctx, first.Binary, slices.Concat(args, s.storeFlags)...)
 	cmd.Env, cmd.SysProcAttr = s.cluster.Environ, localcluster.DiesWithUs()

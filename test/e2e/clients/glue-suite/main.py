@@ -155,7 +155,7 @@ class Suite:
         self.compare()
         self.original.kill()
         self.records = copied
-        cpnode("restore", "--from-bucket", "--yes", *self.standby.nodes[0].identity)
+        cpnode("restore", "--from-bucket", "--yes", "--force", *self.standby.nodes[0].identity)
         self.cluster = self.standby
         self.cluster.start()
         wait_for("the takeover", lambda: all(self.entry(t)["Parameters"]["metadata_location"].startswith("s3://copy/") for t in TOPICS))

@@ -67,7 +67,7 @@ class Brokers:
         for node in NODES:
             shutil.rmtree(self.work / f"data{node}")
         first, *others = NODES
-        cpnode("restore", "--from-bucket", "--to", point, "--yes", *self.identity(first))
+        cpnode("restore", "--from-bucket", "--to", point, "--yes", "--force", *self.identity(first))
         self.start_all()
         wait_until("the restored node is ready", lambda: self.is_ready(first))
         for node in others:

@@ -251,8 +251,8 @@ const attemptTimeout = 2 * time.Second
 // printArchiveStatus adds the archive's line to cluster status.
 func printArchiveStatus(p *output.Printer, a api.ArchiveStatus) {
 	switch {
-	case a.State == "unclaimed":
-		p.Linef("archive: unclaimed; nothing is archived or deleted while cluster %s owns the prefix", a.Owner)
+	case a.State == "read-only" && a.Forked:
+		p.Line("archive: read-only; the archive has writes that this cluster is missing")
 	case a.State != "owner" && a.Forked:
 		p.Linef("archive: %s; deletion waits", a.State)
 	case a.State != "owner":

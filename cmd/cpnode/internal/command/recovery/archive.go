@@ -182,9 +182,12 @@ func archiveClaimCommand() *cobra.Command {
 		Long: `Takes over ownership of the prefix. Any other cluster that owns the prefix is ended: that
 cluster permanently closes its Kafka listeners and rejects all writes, and its archive is
 deleted after one restore window. If this cluster is read-only, it starts to accept
-records. If it is unclaimed, it starts to archive and to delete objects. An abandoned
-archive is restarted. Objects of the clusters that this cluster was restored from are
-deleted once their records are gone.
+records. An abandoned archive is restarted. Objects of the clusters that this cluster was
+restored from are deleted once their records are gone.
+
+A read-only cluster needs --force while a node of the owner responds. The claim is rejected
+if the cluster could reuse offsets: after restore --read-only, on an older copy of its
+disks, or if the owner has run since the restore. Run cpnode recover first in those cases.
 
 If the store has no claim from this cluster, as with a mistyped prefix, --force is
 required in two cases: the owner is a cluster that this cluster was not restored from; or
@@ -193,7 +196,7 @@ this cluster.`,
 		Example: "  cpnode archive claim --endpoints http://10.0.0.1:7480",
 	}
 	yes := guard.AddYesFlag(c)
-	force := c.Flags().Bool("force", false, "claim a store that is missing the cluster's objects, or that an unrelated cluster owns")
+	force := c.Flags().Bool("force", false, "claim a store that is missing the cluster's objects, or whose owner is running or unrelated")
 	return connection.Command(c, func(ctx context.Context, s *connection.Session, _ []string) error {
 		status, err := s.ClusterStatus(ctx, &api.ClusterStatusRequest{})
 		if err != nil {
@@ -227,7 +230,9 @@ this cluster.`,
 }
 
 // hasForkedArchive is false for a copy of a cluster without an archive, which a claim does cure.
-func hasForkedArchive(a api.ArchiveStatus) bool { return a.Forked && a.State == "owner" }
+func hasForkedArchive(a api.ArchiveStatus) bool {
+	return a.Forked && (a.State == "owner" || a.State == "read-only")
+}
 
 func warnOfDisabledArchive(cmd *cobra.Command, a api.ArchiveStatus) {
 	if a.State == "abandoned" {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -23,7 +24,7 @@ type restoreFlags struct {
 	dir                  string
 	self                 raftnode.Peer
 	fromBucket, readOnly bool
-	allowMissing         bool
+	allowMissing, force  bool
 	endSource            string
 	extraOffsets         *extraOffsets
 	source               *sourceFlags
@@ -43,22 +44,21 @@ directory must be empty. Other nodes join with empty directories: cpnode cluster
 With --from-bucket instead of FILE, the state comes from the archive in the object store, which
 is configured as for serve. --to selects a point-in-time restore. The command shows the time of
 the restored state, and asks for confirmation. It then takes over the prefix, which ends the
-previous cluster: stop that cluster's nodes first.
+previous cluster. The command fails if that cluster is still running, unless --force is set.
 
 If objects are missing, and an earlier state has all its objects, restore changes nothing and
 prints two commands: --to restores that earlier state, and --allow-missing-objects keeps the
-newest state. If you restore from a copy of a bucket, the old cluster does not see the new
-claim. End the old cluster through its own bucket, with --end-source or later with cpnode
-archive end.
+newest state. A restore from a mirror's copy also tries to end the cluster at the copy's source.
 
 A backup file does not include objects. If the object store is configured, restore checks that
 the objects still exist. If an object is missing from a store set by flags or --config, the
-directory is still created, and the exit code is 1. If another cluster owns the prefix, the new
-cluster accepts writes, but archives and deletes nothing until cpnode archive claim.`,
+directory is still created, and the exit code is 1. If another cluster owns the prefix and has
+stopped, the command offers to take over. Otherwise the new cluster is read-only until cpnode
+archive claim.`,
 		Example: `  cpnode restore --from-bucket --config cpnode.yaml --data-dir data-n1 --node-id n1 --raft-advertise 10.0.0.1:7490
   cpnode restore --from-bucket --to -15m --read-only --config cpnode.yaml --data-dir drill --node-id drill
-  cpnode restore --from-bucket --config copy.yaml --end-source cpnode.yaml --data-dir data-n1 --node-id n1
-  cpnode restore state.cpnode --data-dir data-n1 --node-id n1 --raft-advertise 10.0.0.1:7490`,
+  cpnode restore --from-bucket --config copy.yaml --data-dir data-n1 --node-id n1
+  cpnode restore state.cpnode --config cpnode.yaml --data-dir data-n1 --node-id n1 --raft-advertise 10.0.0.1:7490`,
 		Args: f.checkArgs,
 	}
 	c.Flags().StringVar(&f.dir, "data-dir", "", "data directory to create; may exist if empty")
@@ -69,7 +69,8 @@ cluster accepts writes, but archives and deletes nothing until cpnode archive cl
 	c.Flags().BoolVar(&f.allowMissing, allowMissingFlag, false,
 		"with --from-bucket: keep the selected state even if objects are missing, whose records are then unreadable")
 	c.Flags().StringVar(&f.endSource, endSourceFlag, "",
-		"with --from-bucket on a copy: end the old cluster through its own object store, given as a configuration file or a URL")
+		"with --from-bucket on a copy: end even a running old cluster through this store (file or URL)")
+	c.Flags().BoolVar(&f.force, "force", false, "take over even if the previous cluster is running, which loses its latest writes")
 	f.extraOffsets = addExtraOffsetsFlag(c)
 	f.source, f.yes = addSourceFlags(c, "with --from-bucket: "), guard.AddYesFlag(c)
 	config.AddObjectStoreFlags(c.Flags())
@@ -123,6 +124,7 @@ type restoreResult struct {
 // runFromFile fails over objects only if the command line names their store: one that the environment names for serve
 // must not stop a script that restores.
 func (f *restoreFlags) runFromFile(cmd *cobra.Command, file string) error {
+	began := time.Now()
 	named := namesObjectStore(cmd.Flags())
 	objects, openErr := settings.OpenObjects(cmd)
 	if objects != nil {
@@ -143,25 +145,19 @@ func (f *restoreFlags) runFromFile(cmd *cobra.Command, file string) error {
 	if err != nil {
 		return cmp.Or(guard.InterruptedBeforeChange(cmd.Context()), err)
 	}
-	if notice := ownerNotice(options.Owner, openErr == nil); notice != "" && !f.readOnly {
-		fmt.Fprintln(cmd.ErrOrStderr(), notice)
-	}
 	found := restore.CheckObjects(cmd.Context(), f.dir, objects, openErr)
 	tables := checkRestoredTables(cmd, f.dir, objects, openErr, nil)
-	return cli.Verdict(!named || found.Complete(), f.print(cmd, restoreResult{RestoreReport: report, Objects: found, Tables: tables}))
-}
-
-// ownerNotice says what an owner of the prefix means for a cluster that is restored from a file. storeKnown is false if
-// the command could not look for one.
-func ownerNotice(owner string, storeKnown bool) string {
-	limits := "the new cluster accepts writes, but archives nothing and deletes no objects until `" + cli.Program + " archive claim`"
 	switch {
-	case owner != "":
-		return fmt.Sprintf("warning: cluster %s owns this prefix: %s ends that cluster", owner, limits)
-	case !storeKnown:
-		return "note: if another cluster owns the object store prefix, " + limits
+	case f.readOnly:
+	case openErr != nil:
+		fmt.Fprintf(cmd.ErrOrStderr(), "note: if another cluster owns the object store prefix, the new cluster is read-only until `%s "+
+			"archive claim`\n", cli.Program)
+	default:
+		if err := f.offerTakeover(cmd, objects, report, found, began); err != nil {
+			return err
+		}
 	}
-	return ""
+	return cli.Verdict(!named || found.Complete(), f.print(cmd, restoreResult{RestoreReport: report, Objects: found, Tables: tables}))
 }
 
 func (f *restoreFlags) print(cmd *cobra.Command, r restoreResult) error {

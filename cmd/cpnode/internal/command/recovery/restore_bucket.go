@@ -6,11 +6,13 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/cpnode/cpnode/archive"
+	"github.com/cpnode/cpnode/archive/liveness"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/cli"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/guard"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/output"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/settings"
 	"github.com/cpnode/cpnode/cmd/cpnode/restore"
+	"github.com/cpnode/cpnode/internal/storeio/storeretry"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/store"
 	"github.com/cpnode/cpnode/tables"
@@ -21,11 +23,14 @@ type bucketRestore struct {
 	*restoreFlags
 	cmd     *cobra.Command
 	objects objectstore.Store
+	store   objectstore.Config // the configuration of objects
 
-	tables        []store.Table
-	tableWarnings []string
-	confirmed     bool
-	mirrored      *archive.Summary // the newest cluster that a mirror has copied here; nil unless the state is from a copy
+	tables         []store.Table
+	tableWarnings  []string
+	confirmed      bool
+	mirrored       *archive.Summary // the newest cluster that a mirror has copied here; nil unless the state is from a copy
+	owner          *archive.Summary // the newest claim at the time of the confirmation
+	recordedSource *liveness.Source // the source that the copy records; nil with --end-source
 }
 
 func (f *restoreFlags) runFromBucket(cmd *cobra.Command) error {
@@ -37,15 +42,29 @@ func (f *restoreFlags) runFromBucket(cmd *cobra.Command) error {
 	if err != nil {
 		return err
 	}
-	objects, err := settings.OpenObjects(cmd)
+	loaded, err := settings.LoadStore(cmd)
+	if err != nil {
+		return err
+	}
+	cmd.SetContext(storeretry.Patient(cmd.Context()))
+	objects, err := settings.OpenLoadedStore(cmd.Context(), loaded)
 	if err != nil {
 		return err
 	}
 	defer objects.Close() //nolint:errcheck // every put was confirmed
 	source.Objects = objects
 	r := &bucketRestore{restoreFlags: f, cmd: cmd, objects: objects}
+	if r.store, err = loaded.ObjectStoreWithSecret(); err != nil {
+		return err
+	}
+	defer func() {
+		if r.recordedSource != nil {
+			r.recordedSource.Close()
+		}
+	}()
 	options := archive.RestoreOptions{Source: source, ReadOnly: f.readOnly, Notice: r.say, Confirm: r.confirm}
 	options.ExtraOffsets = int64(*f.extraOffsets)
+	options.BeforeClaim = r.checkOwnerStopped
 	options.OnTables = func(all []store.Table) { r.tables = all }
 	var completeIndex uint64
 	if !f.allowMissing {
@@ -77,14 +96,17 @@ func (r *bucketRestore) confirm(p archive.Point) error {
 		return err
 	}
 	r.mirrored = mirroredCluster(owners, p.ClusterID)
-	question := "Take over the prefix with this state? The previous cluster ends, and the " +
-		"writes that it acknowledged after this state are lost."
+	if len(owners) > 0 {
+		r.owner = &owners[len(owners)-1]
+	}
+	question := takeoverQuestion
 	if copied := currentCopy(owners); copied != nil {
 		r.say(describeCopy(copied))
 		if !r.readOnly {
 			r.say("The restore stops the mirror permanently.")
 		}
-		question = "Take over the copy with this state? The writes that the old cluster acknowledged after this state are lost."
+		question = "Take over the copy with this state? The old cluster ends if its bucket can be reached, and the writes that it " +
+			"acknowledged after this state are lost."
 	}
 	r.warnOfTables()
 	guard.NameCluster(r.cmd, "Cluster "+p.ClusterID)

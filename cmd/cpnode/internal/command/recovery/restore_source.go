@@ -4,11 +4,11 @@ import (
 	"context"
 	"fmt"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/cpnode/cpnode/archive"
+	"github.com/cpnode/cpnode/archive/liveness"
 	"github.com/cpnode/cpnode/cmd/cpnode/config"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/cli"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/output"
@@ -16,11 +16,7 @@ import (
 	"github.com/cpnode/cpnode/objectstore/storelocation"
 )
 
-const (
-	endSourceFlag = "end-source"
-	// endSourceTimeout is all that a failover waits for the bucket that has failed.
-	endSourceTimeout = 10 * time.Second
-)
+const endSourceFlag = "end-source"
 
 // sourceResult says what has become of the cluster whose bucket was copied.
 type sourceResult struct {
@@ -55,27 +51,29 @@ func (r *bucketRestore) endOldCluster(oldStore *config.Loaded, restored, by stri
 	if r.readOnly || (r.mirrored == nil && oldStore == nil) {
 		return nil
 	}
-	result := &sourceResult{ClusterID: restored, Problem: "--" + endSourceFlag + " was not given"}
+	result := &sourceResult{ClusterID: restored}
 	if r.mirrored != nil {
 		result.ClusterID = r.mirrored.ClusterID
 		result.Copy = r.mirrored.Copy
 	}
+	var err error
 	if oldStore != nil {
-		err := r.endThrough(oldStore, result.ClusterID, by)
-		if err == nil {
-			result.Ended = true
-			result.Problem = ""
-			return result
-		}
-		result.Problem = err.Error()
+		err = r.endThrough(oldStore, result.ClusterID, by)
+	} else {
+		err = r.endThroughRecordedSource(by)
 	}
+	if err == nil {
+		result.Ended = true
+		return result
+	}
+	result.Problem = err.Error()
 	result.EndCommand = fmt.Sprintf("%s archive end --cluster %s %s", cli.Program, result.ClusterID, oldStoreWords(result.Copy))
 	output.Warn(r.cmd, fmt.Sprintf("the old cluster %s was NOT ended: %s", result.ClusterID, result.Problem))
 	return result
 }
 
 func (r *bucketRestore) endThrough(oldStore *config.Loaded, cluster, by string) error {
-	ctx, cancel := context.WithTimeout(r.cmd.Context(), endSourceTimeout)
+	ctx, cancel := context.WithTimeout(r.cmd.Context(), liveness.SourceTimeout)
 	defer cancel()
 	location := storelocation.Of(oldStore.ObjectStore)
 	objects, err := settings.OpenLoadedStore(ctx, oldStore)
@@ -97,11 +95,27 @@ func (r *bucketRestore) endThrough(oldStore *config.Loaded, cluster, by string) 
 	if err := archive.End(ctx, objects, cluster, by); err != nil {
 		return err
 	}
-	if n := len(owners); n > 0 && !owners[n-1].Ended && owners[n-1].ClusterID != cluster {
+	r.warnOfNewOwner(owners, cluster)
+	return nil
+}
+
+func (r *bucketRestore) endThroughRecordedSource(by string) error {
+	if err := r.recordedSource.End(r.cmd.Context(), by); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(r.cmd.Context(), liveness.SourceTimeout)
+	defer cancel()
+	owners, _ := archive.Inspect(ctx, r.recordedSource.Objects) // only a warning depends on the result
+	r.warnOfNewOwner(owners, r.mirrored.ClusterID)
+	return nil
+}
+
+// warnOfNewOwner warns if the old object store, whose claims are owners, has another owner than the cluster that has just been ended.
+func (r *bucketRestore) warnOfNewOwner(owners []archive.Summary, ended string) {
+	if n := len(owners); n > 0 && !owners[n-1].Ended && owners[n-1].ClusterID != ended {
 		output.Warn(r.cmd, fmt.Sprintf("cluster %s owns the old object store now, and was NOT ended: the copy contains none of its data",
 			owners[n-1].ClusterID))
 	}
-	return nil
 }
 
 // oldStoreWords do not repeat --end-source, which may be what was wrong.

@@ -35,6 +35,8 @@ var simulatedBugs = []mutation.Row{
 	{"simulated: a new leader leaves deleted groups in the offsets feed", "server/internal/offsetsfeed/changes.go",
 		"for name := range shown.groups {", "for name := range c.groups {",
 		withFeature("offsets-feed", "the offsets feed differs from the state")},
+	{"simulated: a write before the comparison", "raftnode/write_history.go", "	if !n.AdmitsWrites() {", "	if false {",
+		withFeature("rollback", "a rolled-back cluster gives an acknowledged offset to another record")},
 	{"simulated: a task has two active owners", "broker/group/streams_tasks.go",
 		"return others == 0 && s.owners[p.Log()] == nil", "return others == 0",
 		withFeature("streams-groups", "a task has two active owners|a replaced member has committed an offset: the streams member")},

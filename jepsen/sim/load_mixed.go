@@ -127,6 +127,9 @@ func (l *mixedLoad) finish(ctx context.Context) {
 	if l.mirror != nil {
 		l.mirror.awaitSweep(ctx, deleted)
 	}
+	if plan.Has(mix.Rollback) && !l.hasFailed() {
+		l.rollBack(ctx)
+	}
 }
 
 func (l *mixedLoad) abandon() {

@@ -15,6 +15,7 @@ const (
 	restored        = "all disks are lost, and the cluster is restored"
 	restoredEarlier = "an earlier entry is restored"
 	failedOver      = "the cluster fails over to the mirror's copy"
+	rolledBack      = "all disks are rolled back, and the cluster is read-only"
 	mirrorKilled    = "the mirror is killed"
 	copySwept       = "deleted records leave the mirror's copy"
 	repaired        = "damage is repaired from the mirror's copy"
@@ -101,7 +102,7 @@ func Situations() []string {
 		repairedByLeader, repairedOnRead, repairedByNextLeader, repairOvertaken, inaccessibleListed, storeFaultIgnored, unreadableGivenUp,
 		leadershipHandedOver, stoppedWithoutBucket, stoppedWithoutPlane,
 		renamedInGlue, erasureAwaitsGlue, drilledBesideGlue, glueTakenOver,
-		moveRejected, moveBehindInline, moveOvertaken, fencedFalsely, deletedDuringHold,
+		moveRejected, moveBehindInline, moveOvertaken, fencedFalsely, deletedDuringHold, rolledBack,
 	}
 	for _, symptom := range symptomsOfCorruption {
 		all = append(all, repairedSymptom(symptom))

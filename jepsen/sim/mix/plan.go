@@ -41,9 +41,10 @@ const (
 	Glue           Feature = "glue"       // the tables are published to a fake of AWS Glue
 	Backups        Feature = "backups"    // with holds on their objects
 	Mirror         Feature = "mirror"
-	Restore        Feature = "restore" // from the mirror's copy if there is one
-	Damage         Feature = "damage"  // in the bucket and the mirror's copy, with a scrub and a repair
-	GiveUp         Feature = "give-up" // of objects that no copy has
+	Restore        Feature = "restore"  // from the mirror's copy if there is one
+	Rollback       Feature = "rollback" // of all disks, to earlier snapshots
+	Damage         Feature = "damage"   // in the bucket and the mirror's copy, with a scrub and a repair
+	GiveUp         Feature = "give-up"  // of objects that no copy has
 
 	// These are clients that provoke races.
 	ReplacedMembers Feature = "replaced-members"
@@ -69,7 +70,7 @@ var percentages = []struct {
 	{Registry, 15}, {Tables, 22}, {Upserts, 22}, {Rewrites, 40}, {Erasures, 40}, {Mirror, 22}, {Restore, 25},
 	{Copiers, 18}, {GroupMembers, 20}, {ShareMembers, 18}, {Damage, 50}, {OffsetsFeed, 25}, {StreamsGroups, 12},
 	{ReplacedMembers, 40}, {PendingOffsets, 40}, {UnknownCommits, 20}, {IdlePartitions, 30}, {CleanShutdown, 35}, {GiveUp, 30},
-	{IcebergV3, 50}, {Glue, 40}, {Fencing, 15}, {Backups, 25},
+	{IcebergV3, 50}, {Glue, 40}, {Fencing, 15}, {Backups, 25}, {Rollback, 12},
 }
 
 // Features returns all that there are.

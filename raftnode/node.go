@@ -234,7 +234,7 @@ func (n *Node) openRaft() (err error) {
 	config.Logger = logger
 	config.NotifyCh = notices
 	n.cachedLog.Store = n.log
-	transport := watchedTransport{votingTransport{n.transport}, n.catchUps}
+	transport := resumingTransport{watchedTransport{votingTransport{n.transport}, n.catchUps}, n}
 	n.raft, err = raft.NewRaft(config, &timedFSM{n.fsm, n}, &n.cachedLog, n.log, n.snapshots, transport)
 	if err != nil {
 		return err

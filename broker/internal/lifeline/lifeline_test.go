@@ -219,6 +219,17 @@ func TestOnlyACrashedBrokerIsRememberedAndOnlyBriefly(t *testing.T) {
 	})
 }
 
+func TestBrokerThatCrashesAtItsFirstRequestIsFenced(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w, brokers := startWorld(t, 2)
+		newcomer := w.start(2, 100)
+		time.Sleep(time.Millisecond)
+		newcomer.kill()
+		brokers[0].confirm()
+		require.False(t, w.isRegistered(newcomer))
+	})
+}
+
 func TestMetadataWaitsForEvidenceThatIsSlowerThanTheClient(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w, brokers := startWorld(t, 3)

@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	// settleTime delays the first dial, so that two brokers have seen each other's registration.
+	// settleTime delays the first dial of a new broker, so that the other brokers have seen its registration.
 	settleTime = 200 * time.Millisecond
 	// suspectWait bounds how long requests wait for a broker whose lifeline has closed, and whose port has not refused.
 	suspectWait = 250 * time.Millisecond

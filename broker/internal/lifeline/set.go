@@ -96,7 +96,7 @@ func (s *Set) review(all []cluster.Broker, mayFence bool) {
 			// The other brokers reject the links of a broker that is out of service. Its lifelines stay, but it opens no more.
 			isWatched := mayFence && rank != self && to.PeerAddr != "" && (s.isMonitor || rank < maxMonitors)
 			if isWatched && self >= 0 {
-				s.lineToLocked(to, settleTime)
+				s.lineToLocked(to, firstDialDelay(&all[self], to))
 			}
 			if l := s.lines[to.Epoch]; l != nil {
 				l.isWatched = isWatched
@@ -115,6 +115,15 @@ func (s *Set) review(all []cluster.Broker, mayFence bool) {
 			}
 		}
 	})
+}
+
+// firstDialDelay is zero for a broker that has registered later than this one, and therefore knows this broker's key. That broker is thus
+// watched from its first requests on.
+func firstDialDelay(self, to *cluster.Broker) time.Duration {
+	if to.Epoch > self.Epoch {
+		return 0
+	}
+	return settleTime
 }
 
 // lineToLocked returns the lifeline to a broker's present epoch. A new lifeline is first dialed after delay.

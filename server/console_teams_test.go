@@ -110,11 +110,12 @@ func TestWebUIShowsOnlyWhatAUserMayDescribe(t *testing.T) {
 		require.Positive(t, bill.Bill.Cents)
 		require.Equal(t, bill.Topics[0].Bill.Cents+bill.Topics[1].Bill.Cents, bill.Bill.Cents)
 
-		// Programs get all or nothing, as before.
-		for user, want := range map[string]string{"team": "UNAUTHORIZED", "observer": "secret-group"} {
+		// Programs need a permission on the cluster, and a deny ACL applies to them too.
+		for user, want := range map[string]string{"team": "UNAUTHORIZED", "observer": "now_ms"} {
 			url := "http://" + user + ":" + user + "@" + team.server.Addresses().HTTP.Advertised + "/v1/get-overview"
 			_, body := t.Request(http.MethodPost, url, "{}", map[string]string{"Content-Type": "application/json"})
 			require.Contains(t, body, want)
+			require.NotContains(t, body, `"secret`)
 		}
 	})
 }

@@ -36,7 +36,7 @@ func TestHTTPTakesOAuthTokens(t *testing.T) {
 			_, body := t.Request(http.MethodGet, "http://"+addr+"/session", "", header)
 			return body
 		}
-		require.JSONEq(t, `{"user":"User:ada"}`, session(nil))
+		require.JSONEq(t, `{"user":"User:ada","groups_unknown":true}`, session(nil))
 		require.JSONEq(t, `{"user":"User:ada","groups_unknown":true}`, session(oidc.Claims{"roles": 1}))
 		forwarded := func(token string) (int, string) {
 			request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+addr+"/metrics", nil)

@@ -370,6 +370,8 @@ func TestABackupOfUnknownOriginEndsARunningOwnerOnlyWithForce(t *testing.T) {
 	stage.while(func(_ *server.Server, at string) { typing(t, exitOK, "", "backup "+file+at) })
 	restored.config.ObjectStore = prod.config.ObjectStore
 	claim := func(want int, output string) {
+		restored.config.Node.DataDir = t.TempDir()
+		mustRun(t, "restore", file, "--data-dir", restored.config.Node.DataDir, "--node-id=a")
 		restored.while(func(s *server.Server, at string) {
 			require.Equal(t, store.ArchiveReadOnly, s.Node().Lineage().Archive)
 			runSteps(t, []step{{want, "", "archive claim --yes" + at, output}})
@@ -380,9 +382,7 @@ func TestABackupOfUnknownOriginEndsARunningOwnerOnlyWithForce(t *testing.T) {
 	require.NoError(t, err)
 	prod.config.Node.RaftAddr = raftAddr
 	prod.commit()
-	prod.while(func(_ *server.Server, at string) {
-		typing(t, exitOK, "", "worker run archiver"+at)
-		mustRun(t, "restore", file, "--data-dir", restored.config.Node.DataDir, "--node-id=a")
+	prod.while(func(*server.Server, string) {
 		claim(exitFailed, "is running at .* archive claim --force")
 	})
 	claim(exitOK, "owns")

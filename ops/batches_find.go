@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/cpnode/cpnode/internal/kafka/recordbatch"
 	"github.com/cpnode/cpnode/store"
 )
 
@@ -198,7 +197,7 @@ func (f *batchFinder) collectBatches(l *store.Log, r *FindBatches, a *FoundBatch
 		}
 		inline, err := f.tx.IsInline(b)
 		// A caller that reads only objects would stop at an offset gap until the gap is flushed, which needs a node with an object store.
-		if err == nil && inline && !f.inline && isOffsetGap(l, b) {
+		if err == nil && inline && !f.inline && l.LeaderEpochs().IsGapRow(b) {
 			continue
 		}
 		if err != nil || (inline && f.inlineLeft <= 0) {
@@ -220,12 +219,6 @@ func (f *batchFinder) collectBatches(l *store.Log, r *FindBatches, a *FoundBatch
 		f.appendBatch(a, &found)
 	}
 	return c.Err()
-}
-
-// isOffsetGap reports whether b is the row that a restore has appended for its offset gap. The row has only the headers of empty batches.
-func isOffsetGap(l *store.Log, b *store.Batch) bool {
-	headers := (b.LastOffset-b.BaseOffset)/recordbatch.MaxOffsets + 1
-	return b.ByteSize == headers*recordbatch.HeaderBytes && l.OffsetsOutsideGaps(b.BaseOffset, b.LastOffset+1) == 0
 }
 
 // appendBatch appends b to a, which must be the partition that is being collected. Most partitions of a fetch have only one or

@@ -40,7 +40,7 @@ func (l *Log) level(n int) Log {
 		return Log{}
 	}
 	m := &l.merged[n-1]
-	return Log{ID: m.id, FirstRow: m.first, NextRow: m.next, HighWatermark: m.end, open: m.open}
+	return Log{ID: m.id, FirstRow: m.first, NextRow: m.next, HighWatermark: m.end, open: m.open, epochs: l.epochs}
 }
 
 // setLevel stores a list that was obtained from level and then modified. It copies l.merged first, because other copies

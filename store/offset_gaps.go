@@ -1,6 +1,10 @@
 package store
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/cpnode/cpnode/internal/kafka/recordbatch"
+)
 
 // A restore or recovery can lose the end of a log. The log then continues after an offset gap: a range of offsets without records, which
 // covers every offset that the lost records can have had. The log holds the gap as empty record batches, like a range that compaction has
@@ -16,7 +20,7 @@ const MinOffsetGap = 1 << 20
 type OffsetGap struct{ From, To int64 }
 
 // isGap reports whether the epoch at an index holds an offset gap. Releases before 0.9.0 began consecutive epochs if the clock was wrong,
-// so the size is checked too. Even so, the result may only adjust counts, and must never decide that a record is skipped.
+// so the size is checked too. Even so, the result alone must never decide that a record is skipped.
 func (h LeaderEpochs) isGap(i int) bool {
 	if i < 0 || i+1 >= len(h) {
 		return false
@@ -32,6 +36,14 @@ func (h LeaderEpochs) GapOffsets(from, to int64) (offsets int64) {
 		}
 	}
 	return offsets
+}
+
+// IsGapRow reports whether the row b has only the empty record batches of an offset gap. A row with a record is larger than those
+// batches, so a caller may skip the row.
+func (h LeaderEpochs) IsGapRow(b *Batch) bool {
+	offsets := b.LastOffset + 1 - b.BaseOffset
+	headers := (offsets-1)/recordbatch.MaxOffsets + 1
+	return b.ByteSize == headers*recordbatch.HeaderBytes && h.GapOffsets(b.BaseOffset, b.LastOffset+1) == offsets
 }
 
 // SkipGap returns the end of the offset gap that contains an offset, or else the offset itself.

@@ -88,6 +88,7 @@ func (l *Log) groupRows(level int, g uint64) (from, to uint64) {
 
 // FirstBatchAtOrAfter returns the first batch, in offset order, whose timestamp is at least ms, and whether there is
 // one. In each list it descends into at most one group of each level, plus the first group if that has lost batches.
+// It skips the row of an offset gap, whose timestamp is the time of the restore and serves only retention.
 func (tx *ReadTx) FirstBatchAtOrAfter(l *Log, ms int64) (Batch, bool, error) {
 	for n := topLevel; n >= 0; n-- {
 		list := l.level(n)
@@ -130,7 +131,7 @@ func (tx *ReadTx) scanGroup(l *Log, g uint64, tg timeGroup, ms int64) (Batch, bo
 	from, to := l.groupRows(0, g)
 	c := tx.Batches(l, tg.base)
 	for row := from; row < to && c.Next(); row++ {
-		if b := c.Batch(); b.Timestamp() >= ms {
+		if b := c.Batch(); b.Timestamp() >= ms && !l.LeaderEpochs().IsGapRow(b) {
 			return *b, true, nil
 		}
 	}
@@ -138,7 +139,7 @@ func (tx *ReadTx) scanGroup(l *Log, g uint64, tg timeGroup, ms int64) (Batch, bo
 }
 
 // MaxTimestampBatch returns the first batch, in offset order, that has the log's largest timestamp. It returns false if
-// the log has no batches.
+// the log has no batches other than the rows of offset gaps.
 func (tx *ReadTx) MaxTimestampBatch(l *Log) (Batch, bool, error) {
 	if l.Batches() == 0 {
 		return Batch{}, false, nil
@@ -159,7 +160,7 @@ func (tx *ReadTx) MaxTimestampBatch(l *Log) (Batch, bool, error) {
 }
 
 // maxTimestamp returns the exact largest timestamp of the row numbers [from, to). It uses the stored maximum of a group
-// that has all its batches, and descends into one that has lost some.
+// that has all its batches, and descends into one that has lost some or that has an offset gap.
 func (tx *ReadTx) maxTimestamp(l *Log, level int, from, to uint64) (int64, error) {
 	size := groupSizes[level]
 	top := int64(math.MinInt64)
@@ -172,8 +173,10 @@ func (tx *ReadTx) maxTimestamp(l *Log, level int, from, to uint64) (int64, error
 			continue
 		}
 		lo, hi := l.groupRows(level, g)
+		hasGap, err := tx.groupHasGap(l, level, g, tg)
 		switch {
-		case lo == g*size: // the group has lost no batch
+		case err != nil:
+		case lo == g*size && !hasGap: // the group has lost no batch
 		case level > 0:
 			tg.max, err = tx.maxTimestamp(l, level-1, lo, hi)
 		default:
@@ -187,12 +190,25 @@ func (tx *ReadTx) maxTimestamp(l *Log, level int, from, to uint64) (int64, error
 	return top, nil
 }
 
+// groupHasGap reports whether group g of a level, whose row is tg, covers a part of an offset gap.
+func (tx *ReadTx) groupHasGap(l *Log, level int, g uint64, tg timeGroup) (bool, error) {
+	epochs := l.LeaderEpochs()
+	hasLaterGap := epochs.GapOffsets(tg.base, l.HighWatermark) > 0
+	if isLast := (g+1)*groupSizes[level] >= l.NextRow; isLast || !hasLaterGap {
+		return hasLaterGap, nil
+	}
+	next, err := tx.timeGroupAt(l, level, g+1)
+	return epochs.GapOffsets(tg.base, next.base) > 0, err
+}
+
 // maxOfRows returns the largest timestamp of the first rows retained batches of a group, by reading them.
 func (tx *ReadTx) maxOfRows(l *Log, tg timeGroup, rows uint64) (int64, error) {
 	top := int64(math.MinInt64)
 	c := tx.Batches(l, tg.base)
 	for ; rows > 0 && c.Next(); rows-- {
-		top = max(top, c.Batch().Timestamp())
+		if b := c.Batch(); !l.LeaderEpochs().IsGapRow(b) {
+			top = max(top, b.Timestamp())
+		}
 	}
 	return top, c.Err()
 }

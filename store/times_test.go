@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/cpnode/cpnode/internal/kafka/recordbatch"
 )
 
 // timedLog is a log whose batches differ only in their timestamps.
@@ -166,4 +168,35 @@ func TestTimestampOfABatch(t *testing.T) {
 		b := Batch{TimestampType: c.kind, LogAppendTimestamp: c.append, BatchMaxTimestamp: c.maxi}
 		require.Equal(t, c.want, b.Timestamp(), "%+v", c)
 	}
+}
+
+func TestSearchesByTimeSkipAnOffsetGap(t *testing.T) {
+	const restoredAt = 1 << 40
+	l := newTimedLog(t, 1)
+	l.append(300, func(i int) int64 { return int64(i) })
+	update(t, l.s, func(tx *WriteTx) {
+		require.NoError(t, tx.SetLineage(Lineage{LeaderEpoch: 3}))
+		row, _, err := tx.Log(l.key)
+		require.NoError(t, err)
+		row.beginEpoch(3)
+		id := tx.NextFileID()
+		gap := Batch{FileID: id, ByteSize: recordbatch.HeaderBytes, LogAppendTimestamp: restoredAt, BatchMaxTimestamp: -1}
+		require.NoError(t, tx.AppendOffsetGap(&row, gap, MinOffsetGap))
+		require.NoError(t, tx.PutLog(l.key, row))
+		require.NoError(t, tx.CreateFile(File{ID: id, ObjectKey: "gap", BatchCount: 1}, Replay{}))
+	})
+	l.append(600, func(i int) int64 { return int64(1000 + i) }) // the gap's group of timestamps becomes complete
+	view(t, l.s, func(tx *ReadTx) {
+		row, _, err := tx.Log(l.key)
+		require.NoError(t, err)
+		newest, _, err := tx.MaxTimestampBatch(&row)
+		require.NoError(t, err)
+		require.Equal(t, row.HighWatermark-1, newest.LastOffset)
+		first, _, err := tx.FirstBatchAtOrAfter(&row, 500)
+		require.NoError(t, err)
+		require.EqualValues(t, 300+MinOffsetGap, first.BaseOffset)
+		_, found, err := tx.FirstBatchAtOrAfter(&row, restoredAt)
+		require.NoError(t, err)
+		require.False(t, found)
+	})
 }

@@ -17,6 +17,8 @@ var epochMutations = []mutation.Row{
 		"BatchMaxTimestamp: recordbatch.NoTimestamp", "BatchMaxTimestamp: 0", test("./server", "TestGapOutlastsRetentionAndHasNoTimestamp")},
 	{"restore: a group's lag includes the gap", "raftnode/datadir/gap_readers.go",
 		"rows[i].Offset = end.StartOffset", "", test("./server", "TestGroupsContinueAcrossTheGap")},
+	{"restore: a gap has the largest timestamp", "store/times.go",
+		"lo == g*size && !hasGap:", "lo == g*size || hasGap:", test("./store", "TestSearchesByTimeSkipAnOffsetGap")},
 	{"restore: a gap absorbs records", "store/leader_epochs.go",
 		"if h.isGap(oldest) {", "if h.isGap(-oldest) {", test("./store", "TestFullHistoryCountsNoRecordAsAGap")},
 	{"restore: streams group loses its topology", "raftnode/datadir/lineage.go",

@@ -224,6 +224,27 @@ func TestGapOutlastsRetentionAndHasNoTimestamp(t *testing.T) {
 	})
 }
 
+func TestListOffsetsOperationFindsNoGap(t *testing.T) {
+	testbed.Run(t, func(t *testbed.Bed) {
+		n := startRestorableNode(t)
+		n.write("a=kept")
+		time.Sleep(time.Second)
+		afterRecord := time.Now().UnixMilli()
+		n.restore(n.point())
+		find := func(partition int32, timestamp int64) int64 {
+			response, err := n.Plane().ListOffsets(t.Context(), &ops.ListOffsetsRequest{
+				Requests: []ops.ListOffset{{TopicID: n.describe().TopicID, Partition: partition, Timestamp: timestamp}},
+			})
+			require.NoError(t, err)
+			return response.Responses[0].Offset
+		}
+		const largest = -3
+		require.Equal(t, []int64{0, -1, -1, -1}, []int64{find(0, largest), find(0, afterRecord), find(1, largest), find(1, 0)})
+		end := n.write("b=new")
+		require.Equal(t, []int64{end - 1, end - 1}, []int64{find(0, largest), find(0, afterRecord)})
+	})
+}
+
 // Without an object store, no node flushes the inline row of a gap.
 func TestGapDoesNotStopAReaderOfObjects(t *testing.T) {
 	testbed.Run(t, func(t *testbed.Bed) {
@@ -253,9 +274,16 @@ func TestGroupsContinueAcrossTheGap(t *testing.T) {
 			require.NoError(t, client.CommitUncommittedOffsets(t.Context()))
 			client.Close()
 		}
+		var beyondEnd kadm.Offsets
+		beyondEnd.AddOffset("orders", 0, 31, 0)
+		require.NoError(t, n.admin().CommitAllOffsets(t.Context(), "beyond-end", beyondEnd))
 		to := n.point()
 		n.write("c=lost")
 		n.restore(to)
+		unmoved, err := n.admin().FetchOffsets(t.Context(), "beyond-end")
+		require.NoError(t, err)
+		require.EqualValues(t, 31, unmoved["orders"][0].At)
+		n.restore(n.point()) // the gap grows
 		time.Sleep(time.Second)
 
 		records, isLate := n.lag("at-end")

@@ -139,7 +139,7 @@ func (l *load) produce(acks *ledger, pause time.Duration, next func(number int64
 
 // commitOffsets takes a new group each time, so that a commit which arrives late overwrites nothing.
 func (l *load) commitOffsets(acks *ledger) {
-	const aboveGaps = 1 << 50 // a restore moves an offset that is in its gap
+	const aboveGaps = 1 << 50 // a restore moves an offset that is at the end of the log
 	admin := kadm.NewClient(l.client())
 	l.every(200*time.Millisecond, func() {
 		n, sent, offsets := aboveGaps+acks.number(), time.Now(), kadm.Offsets{}

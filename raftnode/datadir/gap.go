@@ -76,11 +76,11 @@ func (z *gapSizer) appendGap(tx *store.WriteTx, key store.LogKey, file *gapFile)
 		FileID: file.id, ByteOffset: int64(start), ByteSize: int64(len(file.content) - start), Magic: 2,
 		LogAppendTimestamp: z.nowMs, BatchMaxTimestamp: recordbatch.NoTimestamp,
 	}
-	restoredEnd := l.HighWatermark
+	z.restoredEnds[key] = l.HighWatermark
 	if err := tx.AppendOffsetGap(&l, row, offsets); err != nil {
 		return err
 	}
-	if err := moveTable(tx, key, store.OffsetGap{From: restoredEnd, To: l.HighWatermark}); err != nil {
+	if err := moveTable(tx, key, store.OffsetGap{From: z.restoredEnds[key], To: l.HighWatermark}); err != nil {
 		return err
 	}
 	return tx.PutLog(key, l)

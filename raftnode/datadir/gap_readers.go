@@ -23,9 +23,12 @@ func moveTable(tx *store.WriteTx, key store.LogKey, gap store.OffsetGap) error {
 	return tx.PutTableOffset(id, key.Partition, offset)
 }
 
+// restoredEnds has the end offset that each log had before the restore appended its gap. It is empty for a read-only restore.
+type restoredEnds map[store.LogKey]int64
+
 // moveGroups moves the offsets of consumer groups and share groups across the gaps, starting at the group ID from. It visits about
 // rowsPerStep offsets, and returns the next group ID or nil.
-func moveGroups(tx *store.WriteTx, from string) (next *string, err error) {
+func (e restoredEnds) moveGroups(tx *store.WriteTx, from string) (next *string, err error) {
 	var ids []string
 	var rows []store.Group
 	err = tx.Groups(from, func(id string, g *store.Group) (bool, error) {
@@ -37,9 +40,9 @@ func moveGroups(tx *store.WriteTx, from string) (next *string, err error) {
 		if visited >= rowsPerStep {
 			return &ids[i], nil
 		}
-		move := moveCommittedOffsets
+		move := e.moveCommittedOffsets
 		if rows[i].Share {
-			move = moveShareOffsets
+			move = e.moveShareOffsets
 		}
 		var offsets int
 		offsets, err = move(tx, rows[i].ID)
@@ -49,7 +52,7 @@ func moveGroups(tx *store.WriteTx, from string) (next *string, err error) {
 }
 
 // moveCommittedOffsets moves the offsets of a consumer group, and returns how many offsets the group has.
-func moveCommittedOffsets(tx *store.WriteTx, group uint64) (int, error) {
+func (e restoredEnds) moveCommittedOffsets(tx *store.WriteTx, group uint64) (int, error) {
 	var keys []store.LogKey
 	var rows []store.GroupOffset
 	err := tx.GroupOffsets(group, store.LogKey{}, func(key store.LogKey, o *store.GroupOffset) (bool, error) {
@@ -59,7 +62,7 @@ func moveCommittedOffsets(tx *store.WriteTx, group uint64) (int, error) {
 	})
 	for i := 0; i < len(keys) && err == nil; i++ {
 		var end *store.EpochStart
-		if end, err = endOfGapAt(&tx.ReadTx, keys[i], rows[i].Offset); end == nil {
+		if end, err = e.endOfGapAt(&tx.ReadTx, keys[i], rows[i].Offset); end == nil {
 			continue
 		}
 		rows[i].Offset = end.StartOffset
@@ -73,7 +76,7 @@ func moveCommittedOffsets(tx *store.WriteTx, group uint64) (int, error) {
 }
 
 // moveShareOffsets moves the start offsets of a share group, and returns how many start offsets the group has.
-func moveShareOffsets(tx *store.WriteTx, group uint64) (int, error) {
+func (e restoredEnds) moveShareOffsets(tx *store.WriteTx, group uint64) (int, error) {
 	var keys []store.LogKey
 	var rows []store.SharePartition
 	err := tx.SharePartitions(group, store.LogKey{}, func(key store.LogKey, p *store.SharePartition) (bool, error) {
@@ -84,7 +87,7 @@ func moveShareOffsets(tx *store.WriteTx, group uint64) (int, error) {
 	})
 	for i := 0; i < len(keys) && err == nil; i++ {
 		var end *store.EpochStart
-		if end, err = endOfGapAt(&tx.ReadTx, keys[i], rows[i].StartOffset); end == nil {
+		if end, err = e.endOfGapAt(&tx.ReadTx, keys[i], rows[i].StartOffset); end == nil {
 			continue
 		}
 		rows[i].StartOffset = end.StartOffset
@@ -93,14 +96,19 @@ func moveShareOffsets(tx *store.WriteTx, group uint64) (int, error) {
 	return len(keys), err
 }
 
-// endOfGapAt returns the epoch that follows the latest gap of a log, if offset is in that gap or at its end, and otherwise nil. The
-// result is also nil during a migration, which compares the offsets of groups with the offsets at the source.
-func endOfGapAt(tx *store.ReadTx, key store.LogKey, offset int64) (*store.EpochStart, error) {
+// endOfGapAt returns the epoch that follows the latest gap of a log, if offset was at the end of the restored log, and otherwise nil. If
+// the restored log already ended with a gap, every offset in that gap was at the end. The result is also nil during a migration, which
+// compares the offsets of groups with the offsets at the source.
+func (e restoredEnds) endOfGapAt(tx *store.ReadTx, key store.LogKey, offset int64) (*store.EpochStart, error) {
 	l, _, err := tx.Log(key)
 	latest := l.LeaderEpochs().Latest()
 	gap, _ := l.LeaderEpochs().GapOf(latest.Epoch)
-	isInGap := gap.From < gap.To && gap.From <= offset && offset <= gap.To
-	if err != nil || !isInGap {
+	restoredEnd, hasNewGap := e[key]
+	if !hasNewGap {
+		restoredEnd = gap.To
+	}
+	wasAtEnd := gap.From < gap.To && gap.From <= offset && offset <= restoredEnd
+	if err != nil || !wasAtEnd {
 		return nil, err
 	}
 	if topic, _, err := tx.Topic(key.Topic); err != nil || topic.Migration != nil {

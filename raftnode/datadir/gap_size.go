@@ -93,11 +93,13 @@ type gapSizer struct {
 	// the clock also advances in a cluster that is read-only, while another cluster accepts records.
 	peakRates    map[store.LogKey]float64
 	lastAppendMs int64
+
+	restoredEnds restoredEnds // of the logs that have got their gap
 }
 
 // newGapSizer measures the state s, and collects what the options know about later end offsets.
 func newGapSizer(s *store.Store, o GapOptions, workDir string) (*gapSizer, error) {
-	z := &gapSizer{extraOffsets: o.ExtraOffsets, peakRates: map[store.LogKey]float64{}}
+	z := &gapSizer{extraOffsets: o.ExtraOffsets, peakRates: map[store.LogKey]float64{}, restoredEnds: restoredEnds{}}
 	if o.FindEnds != nil {
 		if err := o.FindEnds(s, workDir, &z.known); err != nil {
 			return nil, err

@@ -45,12 +45,14 @@ func beginLineage(
 	}); err != nil {
 		return raised, err
 	}
+	var ends restoredEnds
 	if gaps != nil {
+		ends = gaps.restoredEnds
 		if err := inSteps(s, gaps.appendGaps); err != nil {
 			return raised, err
 		}
 	}
-	if err := inSteps(s, moveGroups); err != nil {
+	if err := inSteps(s, ends.moveGroups); err != nil {
 		return raised, err
 	}
 	// This follows the new leader epoch and the gaps, because the transaction markers must not get the offsets of lost records.

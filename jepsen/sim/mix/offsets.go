@@ -76,14 +76,14 @@ const metadataFormat = "at %d"
 
 func metadataOf(offset int64) string { return fmt.Sprintf(metadataFormat, offset) }
 
-// offsetBeforeRestore returns the offset that was committed, if the restore has moved that offset from inside its gap to the gap's end.
+// offsetBeforeRestore returns the offset that was committed, if the restore has moved that offset from the start of its gap to the end.
 // Otherwise it returns the offset unchanged.
 func (a *actor) offsetBeforeRestore(ctx context.Context, p partition, got kadm.Offset) int64 {
 	var committed int64
 	if _, err := fmt.Sscanf(got.Metadata, metadataFormat, &committed); err != nil || committed >= got.At {
 		return got.At
 	}
-	if gapStart := kafka.BeforeGaps(ctx, a.direct, p.Name, map[int32]int64{p.index: got.At})[p.index]; committed < gapStart {
+	if gapStart := kafka.BeforeGaps(ctx, a.direct, p.Name, map[int32]int64{p.index: got.At})[p.index]; committed != gapStart {
 		return got.At
 	}
 	return committed

@@ -164,8 +164,28 @@ func (c *Cluster) StopAlike(ctx context.Context) error {
 		if err := c.Start(ctx); err != nil {
 			return err
 		}
+		if err := c.awaitQuiet(ctx); err != nil {
+			return err
+		}
 	}
 	return fmt.Errorf("stopped %d times, each time with entries that some nodes had applied and others not", stopTries)
+}
+
+// awaitQuiet waits for a second without a new entry, but for at most about a broker's session. A new leader writes several entries a
+// second until it has fenced the brokers that have not returned.
+func (c *Cluster) awaitQuiet(ctx context.Context) error {
+	var previous uint64
+	for range ops.DefaultSettings().BrokerSessionMs/1000 + 2 {
+		index, err := c.Settle(ctx)
+		if err != nil || index == previous {
+			return err
+		}
+		previous = index
+		if err := sleep.For(ctx, time.Second); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (c *Cluster) stopLeaderLast(ctx context.Context) error {

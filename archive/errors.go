@@ -22,5 +22,7 @@ var (
 	errCopied = errors.New("two copies of this cluster's data directories have run, and each is missing the other's records: " +
 		"stop all but one, and keep its state with cpnode archive abandon and then cpnode archive claim, " +
 		"or stop all and run cpnode restore --from-bucket")
-	errUnverified = errors.New("the archive has changed in a way that cannot be compared with this cluster's log")
+	// errTailUnproven is like errCopied, but uploads have stopped too.
+	errTailUnproven = errors.New("nothing is archived, because " + errCopied.Error())
+	errUnverified   = errors.New("the archive has changed in a way that cannot be compared with this cluster's log")
 )

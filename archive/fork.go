@@ -124,20 +124,20 @@ func (a *Archiver) compareEnd(ctx context.Context, c *layout.Catalog) (compariso
 	return a.compareBase(ctx, c.At, newest)
 }
 
-// isFork interprets the comparison of an archive's last entry. Normally a last entry is accepted even if no comparison is possible, because
-// Raft compacts the log. Once the archive has a fork marker, the last entry must provably match.
-func isFork(found comparison, c *layout.Catalog) bool {
-	return found == otherHistory || found == unknownHistory && c.Forked
-}
-
-// checkTail returns errForked if appending to the archive might join two histories.
+// checkTail returns an error if appending to the archive might join two histories. Normally a last entry is accepted even if no comparison
+// is possible, because Raft compacts the log. Once the archive has a fork marker, the last entry must provably match. Without that proof
+// the cluster stays writable, because the marker may stem from a stale copy that ran for a moment.
 func (w *writer) checkTail(ctx context.Context) error {
 	found, err := w.compareTail(ctx)
-	if err != nil {
+	switch {
+	case err != nil:
 		return err
+	case found == otherHistory:
+		return errForked
+	case found == unknownHistory && w.catalog.Forked:
+		return errTailUnproven
 	}
-	w.forked = isFork(found, w.catalog)
-	return w.forkErr()
+	return nil
 }
 
 // checkAdditions compares the additions with the Raft log, and sets w.forked on a mismatch. Additions are the segments and bases that

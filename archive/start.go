@@ -145,7 +145,7 @@ func (a *Archiver) compareWithArchive(ctx context.Context, isAhead aheadFunc) er
 		return errForked
 	}
 	found, err := a.compareEnd(ctx, c)
-	if err == nil && isFork(found, c) {
+	if err == nil && found == otherHistory {
 		return errForked
 	}
 	return err

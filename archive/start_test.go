@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -172,6 +173,30 @@ func TestClaimIsRejectedIfTheOwnerHasRunSinceTheRestore(t *testing.T) {
 		production.archiveWrites(1)
 		require.NoError(t, production.Close())
 		require.ErrorContains(t, drill.forceClaim(), "has run since the restore")
+	})
+}
+
+// forgetFingerprints leaves an archive whose last entry cannot be compared, as if Raft had compacted that entry.
+func forgetFingerprints(t *testing.T, objects *view) {
+	const manifest = `{"format":1}`
+	for _, key := range append(objects.keys(t, "/complete-"), objects.keys(t, "/segments/")...) {
+		require.NoError(t, objects.Put(t.Context(), key, strings.NewReader(manifest), int64(len(manifest))))
+	}
+}
+
+func TestMarkerOfAStaleCopyLeavesTheOriginalWritable(t *testing.T) {
+	simtime.Run(t, func(t *testing.T) {
+		original := startOwner(t, newBucket())
+		stale, _ := olderCopy(t, original, 5)
+		n := start(t, stale)
+		require.ErrorContains(t, n.run("archiver"), "restored from a copy")
+		require.NoError(t, n.Close())
+		forgetFingerprints(t, original.objects)
+
+		original = start(t, original.config)
+		require.ErrorContains(t, original.run("archiver"), "nothing is archived, because two copies")
+		require.NoError(t, original.writeAsFirstThing())
+		require.True(t, original.status().Forked)
 	})
 }
 

@@ -128,7 +128,7 @@ func (t *term) report(err error) {
 	case err != nil:
 		t.metrics.errors.Inc()
 		h.cause = objectstore.CauseOf(err)
-		h.forked = errors.Is(err, errForked) || errors.Is(err, errCopied)
+		h.forked = errors.Is(err, errForked) || errors.Is(err, errCopied) || errors.Is(err, errTailUnproven)
 		if h.problem = err.Error(); time.Since(h.loggedAt) >= logInterval {
 			h.loggedAt = time.Now()
 			t.logger.Warn("the archive is not being written", "error", err)

@@ -40,6 +40,9 @@ type startCheck struct {
 	mu           longlock.Mutex // held during a comparison
 	isDone       bool
 	failingSince time.Time // when the first of the consecutive attempts that failed at the bucket began
+	// If writes were admitted before the comparison, every entry from before admittedMs (Unix ms) has at most admittedIndex.
+	admittedIndex uint64
+	admittedMs    int64
 	// hasMismatch means that this node has found a mismatch as a follower.
 	hasMismatch atomic.Bool
 }
@@ -109,13 +112,29 @@ func (a *Archiver) compareOnce(ctx context.Context, isAhead aheadFunc, onMismatc
 		s.failingSince = time.Time{}
 	case err != nil && time.Since(s.failingSince) >= startWait && !a.node.AdmitsWrites():
 		a.logger.Warn("accepting writes before the comparison with the archive, because the object store is unavailable", "error", err)
-		a.node.AdmitWrites()
+		a.admitEarly(ctx)
 	}
 	if err == nil {
 		s.isDone = true
 		a.node.AdmitWrites()
 	}
 	return err
+}
+
+// admitEarly admits writes before the comparison, and first records how far the state reaches. By the time of the comparison, the log may
+// have passed the archive's last entry and have been compacted, so that the entries themselves prove nothing.
+func (a *Archiver) admitEarly(ctx context.Context) {
+	before := a.node.Now().Add(-startWait) // allows for entries in flight, and for the clocks of other nodes
+	fresh := raftnode.ReadOptions{Level: raftnode.Stale, MaxStaleness: time.Second}
+	if read, err := a.node.View(ctx, fresh, func(*store.ReadTx) error { return nil }); err == nil {
+		a.start.admittedIndex, a.start.admittedMs = read.AppliedIndex, before.UnixMilli()
+	}
+	a.node.AdmitWrites()
+}
+
+// wasAheadAtAdmission reports whether an archive was already beyond the state when admitEarly ran.
+func (s *startCheck) wasAheadAtAdmission(c *layout.Catalog) bool {
+	return c.Tail() > s.admittedIndex && c.NewestTime() < s.admittedMs
 }
 
 // compareWithArchive returns errForked if the cluster's archive has entries that the committed log is missing, and errEnded if another
@@ -145,7 +164,8 @@ func (a *Archiver) compareWithArchive(ctx context.Context, isAhead aheadFunc) er
 		return errForked
 	}
 	found, err := a.compareEnd(ctx, c)
-	if err == nil && found == otherHistory {
+	isFork := found == otherHistory || found == unknownHistory && a.start.wasAheadAtAdmission(c)
+	if err == nil && isFork {
 		return errForked
 	}
 	return err

@@ -3,6 +3,7 @@ package archive_test
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"io"
 	"os"
 	"path/filepath"
@@ -134,6 +135,30 @@ func TestNodeServesWithoutItsBucketAndComparesLater(t *testing.T) {
 		_, err := n.write()
 		requireReadOnly(t, err)
 	})
+}
+
+func TestLateComparisonNeedsNoEntryOfTheLog(t *testing.T) {
+	for _, isRolledBack := range []bool{true, false} {
+		t.Run(fmt.Sprint("rolled back: ", isRolledBack), func(t *testing.T) {
+			simtime.Run(t, func(t *testing.T) {
+				original := startOwner(t, newBucket())
+				c, objects := olderCopy(t, original, 5)
+				if !isRolledBack {
+					c.Node = original.config.Node
+				}
+				forgetFingerprints(t, original.objects)
+				time.Sleep(time.Minute)
+				objects.isDown.Store(true)
+				n := launch(t, c)
+				require.NoError(t, n.writeAsFirstThing())
+				n.writePast(n.meta().AppliedIndex + 20)
+
+				objects.isDown.Store(false)
+				time.Sleep(2 * time.Second)
+				require.Equal(t, isRolledBack, n.Node().Lineage().Forked())
+			})
+		})
+	}
 }
 
 func TestReplacedClusterAcceptsNoWriteAfterARestart(t *testing.T) {

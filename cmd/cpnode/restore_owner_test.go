@@ -1,9 +1,12 @@
 package main
 
 import (
+	"fmt"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -68,6 +71,13 @@ func TestRestoreOfAFileTakesOverOnlyFromAStoppedOwner(t *testing.T) {
 	})
 	requireState(restoreOn(prod, " --force", "is read-only until .* not confirmed"), store.ArchiveReadOnly)
 	requireState(restoreOn(unrelated, " --yes --force", "is read-only until .* has never owned"), store.ArchiveReadOnly)
+	// This part of a base looks as if the owner had uploaded it during the restore.
+	later := fmt.Sprintf("bases/%019d-%015d-%016x", 1, time.Now().Add(time.Hour).UnixMilli(), 1)
+	later = filepath.Join(filepath.Dir(endMarker(prod.bucket(), id)), later)
+	require.NoError(t, os.MkdirAll(later, 0o700))
+	require.NoError(t, os.WriteFile(filepath.Join(later, "000000"), nil, 0o600))
+	restoreOn(prod, " --yes --force", "is read-only until .* has run during this restore")
+	require.NoError(t, os.RemoveAll(later))
 	require.NoFileExists(t, endMarker(prod.bucket(), id))
 
 	requireState(restoreOn(prod, " --yes", "the new cluster owns the prefix"), store.ArchiveOwned)

@@ -110,7 +110,7 @@ func (f *restoreFlags) offerTakeover(
 	if err == nil {
 		err = f.confirmTakeover(cmd, objects, owners, report)
 	}
-	if err == nil && (!f.force || !*f.yes) { // a running owner would never pass
+	if err == nil { // also with --force, which overrides only the check for a running owner
 		err = checkStillSince(cmd.Context(), objects, owners[len(owners)-1].ClusterID, began)
 	}
 	if err != nil {

@@ -45,6 +45,7 @@ func TestLivenessOfAnOwner(t *testing.T) {
 		"cut off from the bucket":                     {isCutOff: true, idle: long},
 		"just stopped":                                {isStopped: true, wait: 15 * time.Second},
 		"just stopped, perhaps with older nodes":      {isStopped: true, isOlder: true, wait: 50 * time.Second},
+		"idle, perhaps with older nodes":              {isStopped: true, isOlder: true, idle: long, wait: 50 * time.Second},
 		"long stopped":                                {isStopped: true, idle: long},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -71,4 +72,18 @@ func TestLivenessOfAnOwner(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestClaimSparesAnOwnerWithARecentSignOfLife(t *testing.T) {
+	simtime.Run(t, func(t *testing.T) {
+		production := startOwner(t, newBucket())
+		time.Sleep(liveness.SignOfLifeInterval + time.Minute)
+		c := restoreFile(t, production)
+		require.NoError(t, production.Close()) // like an owner whose nodes cannot be reached
+		drill := start(t, c)
+		require.ErrorContains(t, drill.claim(), "within the last ten minutes")
+		require.NoError(t, drill.Close())
+		time.Sleep(10 * time.Minute)
+		require.NoError(t, start(t, c).claim())
+	})
 }

@@ -94,11 +94,17 @@ func (s *Server) checkOwnerIsDown(ctx context.Context, owner string) error {
 	}
 	check := liveness.Check{Cluster: owner, Nodes: activity.Nodes, Peer: options}
 	running, isRunning := errors.AsType[*liveness.RunningError](check.Run(asking))
-	if !isRunning { // lost machines do not respond
-		return ctx.Err()
+	if isRunning {
+		return ops.Errorf(ops.InvalidRequest, "cluster %s owns the prefix and is running at %s: stop that cluster first, or end it "+
+			"permanently with cpnode archive claim --force", owner, running.Addr)
 	}
-	return ops.Errorf(ops.InvalidRequest, "cluster %s owns the prefix and is running at %s: stop that cluster first, or end it "+
-		"permanently with cpnode archive claim --force", owner, running.Addr)
+	// The owner may run in a network that this node cannot reach. A roll call would take longer than a request may.
+	isRecent, err := liveness.HasRecentSignOfLife(ctx, s.observed, owner)
+	if isRecent {
+		return ops.Errorf(ops.InvalidRequest, "cluster %s owns the prefix, and was running within the last ten minutes: stop that "+
+			"cluster and wait, or end it permanently with cpnode archive claim --force", owner)
+	}
+	return archiveError(err)
 }
 
 // mayReplace reports whether the store is the cluster's, or its owner the cluster's ancestor, as far as the state can tell. writers

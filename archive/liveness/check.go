@@ -26,6 +26,8 @@ const (
 	// longStill is the age of the newest sign of life from which a cluster needs no roll call. It spans two intervals, because a leader
 	// change can skip one upload.
 	longStill = 2*SignOfLifeInterval + 2*time.Minute
+	// longStillWithoutSigns replaces longStill below quickPollLevel, where an idle leader may upload no sign of life.
+	longStillWithoutSigns = 6 * time.Hour
 )
 
 // RunningError is the evidence that a cluster is running.
@@ -61,8 +63,8 @@ func For(ctx context.Context, objects objectstore.Store, cluster string, options
 	if err != nil {
 		return nil, err
 	}
-	sign, err := objects.Stat(ctx, SignOfLifeKey(cluster))
-	if err != nil && !errors.Is(err, objectstore.ErrNotFound) {
+	isRecent, err := HasRecentSignOfLife(ctx, objects, cluster)
+	if err != nil {
 		return nil, err
 	}
 	c := &Check{Cluster: cluster, Nodes: before.Nodes, Peer: options, Objects: objects}
@@ -70,16 +72,24 @@ func For(ctx context.Context, objects objectstore.Store, cluster string, options
 		after, err := archive.ActivityOf(ctx, objects, cluster)
 		return after.Tail != before.Tail, err
 	}
+	rollCall, still := quickRollCall, longStill
+	if before.FeatureLevel < quickPollLevel {
+		rollCall, still = slowRollCall, longStillWithoutSigns
+	}
 	// Without an archive, nothing shows for how long the cluster has been still.
-	isStill := before.Tail > 0 && time.Since(before.ChangedAt) > longStill && time.Since(sign.ModifiedAt) > longStill
-	switch {
-	case isStill:
-	case before.FeatureLevel >= quickPollLevel:
-		c.RollCall = quickRollCall
-	default:
-		c.RollCall = slowRollCall
+	if isRecent || before.Tail == 0 || time.Since(before.ChangedAt) <= still {
+		c.RollCall = rollCall
 	}
 	return c, nil
+}
+
+// HasRecentSignOfLife reports whether a cluster's leader has uploaded a sign of life within the last ten minutes.
+func HasRecentSignOfLife(ctx context.Context, objects objectstore.Store, cluster string) (bool, error) {
+	sign, err := objects.Stat(ctx, SignOfLifeKey(cluster))
+	if errors.Is(err, objectstore.ErrNotFound) {
+		return false, nil
+	}
+	return err == nil && time.Since(sign.ModifiedAt) <= longStill, err
 }
 
 // Run returns nil if nothing shows that the cluster is running, and otherwise a *RunningError or the error of a request to the store. After

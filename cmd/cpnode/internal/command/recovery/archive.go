@@ -185,7 +185,7 @@ deleted after one restore window. If this cluster is read-only, it starts to acc
 records. An abandoned archive is restarted. Objects of the clusters that this cluster was
 restored from are deleted once their records are gone.
 
-A read-only cluster needs --force while a node of the owner responds. The claim is rejected
+A read-only cluster needs --force if the owner was running recently. The claim is rejected
 if the cluster could reuse offsets: after restore --read-only, on an older copy of its
 disks, or if the owner has run since the restore. Run cpnode recover first in those cases.
 

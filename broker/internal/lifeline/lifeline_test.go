@@ -8,6 +8,7 @@ import (
 	"os"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"testing/synctest"
@@ -35,6 +36,13 @@ type world struct {
 	processes  map[string]*process // by peer address
 	fenced     []int64             // the epoch of each request
 	isOldLevel bool
+	warnings   atomic.Int32
+}
+
+// Write counts a line of the brokers' logs.
+func (w *world) Write(line []byte) (int, error) {
+	w.warnings.Add(1)
+	return len(line), nil
 }
 
 // process is a broker. Its connections close when the process ends.
@@ -66,7 +74,7 @@ func (w *world) start(id int32, epoch int64) *process {
 	ctx, end := context.WithCancel(context.Background())
 	self := cluster.Broker{ID: id, Epoch: epoch, PeerAddr: fmt.Sprint("host-", id), PeerKey: fmt.Sprint("key-", epoch)}
 	p := &process{world: w, self: self, end: end}
-	p.Set = New(ctx, p, self.PeerKey, slog.New(slog.DiscardHandler))
+	p.Set = New(ctx, p, self.PeerKey, slog.New(slog.NewTextHandler(w, nil)))
 	w.change(func() {
 		w.processes[self.PeerAddr] = p
 		w.registered = append(slices.DeleteFunc(w.registered, func(b cluster.Broker) bool { return b.ID == id }), self)
@@ -292,6 +300,7 @@ func TestRejectingFirewallFencesEachBrokerOnce(t *testing.T) {
 		w.change(func() { w.registered = append(w.registered, brokers[1].self) })
 		time.Sleep(time.Minute)
 		require.NotContains(t, w.fenceRequests(), int64(100), "no lifeline to this epoch has worked")
+		require.EqualValues(t, 1, w.warnings.Load())
 		require.Zero(t, brokers[0].confirm())
 	})
 }

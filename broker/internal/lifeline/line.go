@@ -23,6 +23,8 @@ const (
 	fenceWait = 2 * time.Second
 	// redialInterval is the pause before another dial, while the broker is not suspected.
 	redialInterval = time.Second
+	// warnAfterDials is the number of failed dials after which a broker that was never reached is logged. It outlasts a session.
+	warnAfterDials = 15
 )
 
 // suspectBackoff spaces out the dials of a suspected broker. A dying process may still accept a connection, and then reset it.
@@ -94,6 +96,7 @@ func (l *line) connect(ctx context.Context) (lasted time.Duration) {
 // recordFailedDial stores the error of a dial, and reports whether this broker should fence the other broker.
 func (l *line) recordFailedDial(err error) (shouldFence bool) {
 	isRefused := errors.Is(err, syscall.ECONNREFUSED)
+	shouldWarn := false
 	l.set.update(func() {
 		l.failure = err
 		l.attempts++
@@ -104,7 +107,12 @@ func (l *line) recordFailedDial(err error) (shouldFence bool) {
 		}
 		l.wasRefused = l.wasRefused || isRefused
 		shouldFence = isEvidence && l.set.isMonitor
+		shouldWarn = l.isWatched && !l.hasWorked && l.attempts == warnAfterDials
 	})
+	if shouldWarn {
+		l.set.logger.Warn("kafka: cannot reach a broker, so its crash would pause clients for a whole session: check its broker.peer.addr",
+			"broker", l.to.ID, "address", l.to.PeerAddr, "error", err)
+	}
 	return shouldFence
 }
 

@@ -66,8 +66,8 @@ func errRestricted(caller *access.Identity, request string) error {
 		request, caller.Principal())
 }
 
-// visibleMetrics omits the series of the topics and groups that are hidden from an observer. A table's series does not name its topic,
-// so it is shown only to a caller who sees all topics.
+// visibleMetrics omits the series of the topics and groups that are hidden from an observer. The series of a table or of a lost object
+// has no label with just the topic, so it is shown only to a caller who sees all topics.
 func visibleMetrics(all prometheus.Gatherer, guard *access.Guard, caller *access.Identity) prometheus.Gatherer {
 	if !isRestrictedObserver(guard, caller, ops.ResourceTopic, ops.ResourceGroup) {
 		return all
@@ -79,8 +79,10 @@ func visibleMetrics(all prometheus.Gatherer, guard *access.Guard, caller *access
 			return !guard.Sees(caller, access.Describe.Topic(label.GetValue()))
 		case "group":
 			return !guard.Sees(caller, access.Describe.Group(label.GetValue()))
+		case "table", "affected":
+			return !seesAllTopics
 		}
-		return label.GetName() == "table" && !seesAllTopics
+		return false
 	}
 	return prometheus.GathererFunc(func() ([]*dto.MetricFamily, error) {
 		families, err := all.Gather()

@@ -80,8 +80,9 @@ func changedCopy[T any](items []T, change func(*T)) []T {
 
 func (v visibility) restrictDamage(d *Damage, hidden hiddenNames) {
 	visible := slices.DeleteFunc(slices.Clone(d.Records), func(r RecordRange) bool { return v.hidesTopic(r.TopicName) })
-	d.MoreRanges += int64(len(d.Records) - len(visible))
-	d.Records = visible
+	if len(visible) < len(d.Records) {
+		d.Records, d.MoreRanges = visible, 0
+	}
 	d.Obstacle = hidden.redact(d.Obstacle)
 	if hidden[d.Table] {
 		d.Table, d.ObjectKey = hiddenName, hiddenName

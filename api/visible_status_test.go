@@ -5,6 +5,7 @@ import (
 	"net/netip"
 	"testing"
 
+	"github.com/prometheus/client_golang/prometheus"
 	"github.com/stretchr/testify/require"
 
 	"github.com/cpnode/cpnode/access"
@@ -45,6 +46,14 @@ func TestStatusNamesNoHiddenTopic(t *testing.T) {
 		require.NotContains(t, string(shown), "bank")
 		require.Contains(t, status.Findings()[0].Cause, "shop.orders")
 		require.Len(t, lost[0].Records, 2, "the leader's own list is unchanged")
+
+		lostObjects := prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "lost_object_info"}, []string{"affected"})
+		lostObjects.WithLabelValues(lost[0].Affected()).Set(1)
+		registry := prometheus.NewRegistry()
+		registry.MustRegister(lostObjects)
+		families, err := visibleMetrics(registry, s.embedded.guard, user).Gather()
+		require.NoError(t, err)
+		require.Empty(t, families)
 
 		_, err = operator.ClusterStatus(t.Context(), &ClusterStatusRequest{})
 		require.NoError(t, err)

@@ -105,7 +105,7 @@ func (s *Server) startWorkers() error {
 func (w *workerSet) startStateWorkers() {
 	c := &w.config
 	onLeader(w, topicPurger, purger.NewTopicPurger(c.TopicPurger, w.plane, w.viewState, w.deps), purgeTotals)
-	onLeader(w, retentionEnforcer, pruner.NewRetentionEnforcer(w.plane, c.Pruner, w.deps), retentionTotals)
+	onLeader(w, retentionEnforcer, pruner.NewRetentionEnforcer(retentionPlane{w.plane}, c.Pruner, w.deps), retentionTotals)
 	onLeader(w, producerExpirer, pruner.NewProducerExpirer(w.plane, c.Pruner, w.deps), expireTotals)
 	onLeader(w, offsetExpirer, pruner.NewOffsetExpirer(w.plane, c.Pruner, w.deps), expireTotals)
 	aborter := pruner.NewTransactionAborter(w.plane, c.Pruner, w.deps)

@@ -83,6 +83,8 @@ type term struct {
 	endCheckErr   error
 	hasForkMarker bool // recordFork has written the marker
 	cleared       bool // the abandoned archive has been deleted
+
+	claimReplay *claimReplay // nil unless a claim has started a replay and has not used its result
 }
 
 // NewArchiver returns an archiver that does nothing until Run is called. config must be valid; r may be nil.
@@ -114,6 +116,9 @@ func (a *Archiver) Run(ctx context.Context) {
 		final, cancel := context.WithTimeout(context.WithoutCancel(ctx), finalTimeout)
 		defer cancel()
 		w.close(final)
+	}
+	if t.claimReplay != nil {
+		<-t.claimReplay.done
 	}
 	a.health.reset()
 }

@@ -45,6 +45,11 @@ func (f EndFinder) Find(ctx context.Context, state *store.Store, workDir string,
 	if err != nil {
 		return err
 	}
+	return f.addOwners(ctx, workDir, ends)
+}
+
+// addOwners adds the end offsets from the archives of all owners from f.formerClaim on. addOwners fails only if ctx is done.
+func (f EndFinder) addOwners(ctx context.Context, workDir string, ends *datadir.KnownEnds) error {
 	owners, err := layout.Bucket{Objects: f.Objects}.Owners(ctx)
 	if err != nil && ctx.Err() == nil {
 		f.Notice(fmt.Sprintf("warning: the offset gaps are estimated without the archive: %v", err))

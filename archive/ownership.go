@@ -18,6 +18,10 @@ import (
 // withdrew their claims do not collide again.
 const claimRetry = time.Minute
 
+// offsetGapRemedy tells the operator how to get offset gaps that are sized from the archive.
+const offsetGapRemedy = "restore again, or stop this cluster and run cpnode recover on a data directory, in both cases with --config " +
+	"or the object.store.* flags, and then claim the prefix"
+
 // Claim makes this cluster the owner of the prefix, including the objects of the clusters that this cluster was restored from. All other
 // owners are ended. If the archive is disabled, the cluster becomes the owner without an archive.
 func (a *Archiver) Claim(ctx context.Context) error {
@@ -32,7 +36,6 @@ func (a *Archiver) Claim(ctx context.Context) error {
 // checkOffsetGap returns an error if the cluster is read-only, and might reuse offsets of the prefix's owner once writable. Only a restore
 // or a recovery skips those offsets, and only the offsets that the owner can have assigned by then.
 func (t *term) checkOffsetGap(ctx context.Context) error {
-	const remedy = "restore again, or stop this cluster and run cpnode recover on a data directory, and then claim the prefix"
 	lineage := t.node.Lineage()
 	switch {
 	case lineage.Archive != store.ArchiveReadOnly:
@@ -41,7 +44,7 @@ func (t *term) checkOffsetGap(ctx context.Context) error {
 		return ops.Errorf(ops.InvalidRequest, "%v", errForked)
 	case lineage.ClaimedAt == 0:
 		return ops.Errorf(ops.InvalidRequest, "this cluster would reuse the offsets of lost records, because it was restored with "+
-			"--read-only or by an earlier release: %s", remedy)
+			"--read-only or by an earlier release: %s", offsetGapRemedy)
 	}
 	owners, err := t.bucket.Owners(ctx)
 	others := layout.OthersThan(owners, string(t.at))
@@ -50,11 +53,14 @@ func (t *term) checkOffsetGap(ctx context.Context) error {
 	}
 	owner := others[len(others)-1].ClusterID
 	c, err := t.bucket.Catalog(ctx, owner)
-	if err == nil && c.NewestTime() > lineage.ClaimedAt {
-		return ops.Errorf(ops.InvalidRequest, "this cluster might reuse offsets, because cluster %s has run since the restore: "+
-			"once that cluster has stopped, %s", owner, remedy)
+	if err != nil {
+		return err
 	}
-	return err
+	if c.NewestTime() > lineage.ClaimedAt {
+		return ops.Errorf(ops.InvalidRequest, "this cluster might reuse offsets, because cluster %s has run since the restore: "+
+			"once that cluster has stopped, %s", owner, offsetGapRemedy)
+	}
+	return t.checkArchivedEnds(ctx)
 }
 
 // Abandon discards the archive, so that object deletion no longer waits for archiving. The bases and segments are deleted.

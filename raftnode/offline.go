@@ -70,3 +70,6 @@ func DumpLog(ctx context.Context, child store.Child, dir string, head func(LogDu
 func DumpState(ctx context.Context, child store.Child, dir string, head func(StateDump) error, row func(store.Row) error) error {
 	return datadir.DumpState(ctx, child, dir, head, row)
 }
+
+// DataDir returns the path of the node's data directory.
+func (n *Node) DataDir() string { return n.config.DataDir }

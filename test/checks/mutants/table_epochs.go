@@ -11,6 +11,8 @@ var epochMutations = []mutation.Row{
 		"float64(e.offset-l.HighWatermark)+", "", test("./server", "TestGapIsAboveTheOffsetsOfEveryEarlierCluster")},
 	{"restore: the gap ignores a purged topic", "archive/ends.go",
 		"r.BeforePurge = ends.AddDeletedLogs", "", test("./server", "TestGapIsAboveTheOffsetsOfAPurgedTopic")},
+	{"claim: a gap that is too short is accepted", "archive/ownership.go",
+		"return t.checkArchivedEnds(ctx)", "return nil", test("./archive", "TestClaimIsRejectedIfTheArchiveIsBeyondTheGap")},
 	{"restore: the gap ignores the peak rate", "raftnode/datadir/gap_size.go",
 		"max(e.peakRate, own.peakRate, minPeakRate)", "float64(minPeakRate)", test("./raftnode/datadir", "TestGapGrowsWithRateAndTime")},
 	{"restore: retention removes the gap of an empty log", "raftnode/datadir/gap.go",

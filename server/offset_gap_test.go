@@ -300,6 +300,19 @@ func TestGroupsContinueAcrossTheGap(t *testing.T) {
 	})
 }
 
+func TestPreviewOfAResetCountsNoGap(t *testing.T) {
+	testbed.Run(t, func(t *testbed.Bed) {
+		n := startRestorableNode(t)
+		n.write("a=first", "b=second")
+		n.restore(n.point())
+		end := n.write("c=third", "d=fourth")
+		ui := page{Bed: t, server: n.Server}
+		ui.do("reset-group", fields{"group_id": "billing", "topic": "orders", "to": "1"}, "The offsets")
+		preview := ui.preview("reset-group", fields{"group_id": "billing", "shift_by": "2"})
+		require.Equal(t, []string{"orders", "0", "1", fmt.Sprint(end - 1), "+2", "1"}, preview.Table[1])
+	})
+}
+
 func TestShareGroupsContinueAcrossTheGap(t *testing.T) {
 	testbed.Run(t, func(t *testbed.Bed) {
 		n := startRestorableNode(t)

@@ -28,6 +28,16 @@ func (h LeaderEpochs) isGap(i int) bool {
 	return h[i+1].Epoch == h[i].Epoch+1 && h[i+1].StartOffset-h[i].StartOffset >= MinOffsetGap
 }
 
+// Gaps returns the offset gaps in ascending order.
+func (h LeaderEpochs) Gaps() (gaps []OffsetGap) {
+	for i := range h {
+		if h.isGap(i) {
+			gaps = append(gaps, OffsetGap{h[i].StartOffset, h[i+1].StartOffset})
+		}
+	}
+	return gaps
+}
+
 // GapOffsets returns how many of the offsets from from up to to are in offset gaps.
 func (h LeaderEpochs) GapOffsets(from, to int64) (offsets int64) {
 	for i := range h {

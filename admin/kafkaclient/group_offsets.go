@@ -148,10 +148,16 @@ func (c *Client) PlanCopy(ctx context.Context, o CopyOptions) (*Reset, error) {
 		if copied != p.Offset {
 			o.Warn(fmt.Sprintf("offset %d is beyond the end of %s-%d, so %d is used", p.Offset, p.Topic, p.Partition, copied))
 		}
-		plan.Partitions = append(plan.Partitions, OffsetChange{p.Topic, p.Partition, offset, copied, p.EndOffset - copied, p.metadata})
+		plan.Partitions = append(plan.Partitions, OffsetChange{
+			Topic: p.Topic, Partition: p.Partition, Offset: offset, NewOffset: copied, LagRecords: p.EndOffset - copied,
+			metadata: p.metadata,
+		})
 	}
 	if len(plan.Partitions) == 0 {
 		return nil, fmt.Errorf("group %s has offsets only in deleted topics", safetext.Name(o.Source))
+	}
+	if err := c.excludeGapsOfCopy(ctx, plan.Partitions); err != nil {
+		return nil, err
 	}
 	return plan, nil
 }

@@ -53,8 +53,12 @@ type OffsetChange struct {
 	NewOffset  int64  `json:"new_offset"`
 	LagRecords int64  `json:"lag_records"` // afterwards
 
-	metadata string // of a copied commit
+	metadata    string // of a copied commit
+	crossedGaps int64  // the part of NewOffset-Offset that is in offset gaps
 }
+
+// Change returns by how many records the offset moves, which is negative for a move back. Offset must not be Unknown.
+func (c OffsetChange) Change() int64 { return c.NewOffset - c.Offset - c.crossedGaps }
 
 // PlanReset changes nothing. It refuses a group with members. A group that does not exist is created if topics are named.
 func (c *Client) PlanReset(ctx context.Context, o ResetOptions) (*Reset, error) {
@@ -100,7 +104,12 @@ func (c *Client) planTopic(
 	ctx context.Context, o ResetOptions, topic string, committed map[topicPartition]int64,
 ) (changes []OffsetChange, err error) {
 	named := o.Topics[topic]
-	if _, err := c.topicAcrossFailover(ctx, topic, "read", false, named...); err != nil {
+	t, err := c.topicAcrossFailover(ctx, topic, "read", false, named...)
+	if err != nil {
+		return nil, err
+	}
+	epochs, err := c.leaderEpochs(ctx, t)
+	if err != nil {
 		return nil, err
 	}
 	spans, err := c.spans(ctx, false, topic)
@@ -111,6 +120,13 @@ func (c *Client) planTopic(
 		o.Warn(doubt)
 	}
 	targets, err := c.resolve(ctx, topic, only(spans[topic], named), o.To, false)
+	if err != nil {
+		return nil, err
+	}
+	readers := map[int32]*partitionReader{}
+	for _, p := range t.Partitions {
+		readers[p.Partition] = &partitionReader{client: c, topic: t, partition: p, wait: idleTime}
+	}
 	for _, p := range slices.Sorted(maps.Keys(targets)) {
 		s, target := spans[topic][p], targets[p]
 		offset, has := committed[topicPartition{topic, p}]
@@ -121,11 +137,15 @@ func (c *Client) planTopic(
 			continue
 		}
 		if o.ShiftBy != 0 {
-			target = s.clamp(s.clamp(offset) + min(o.ShiftBy, s.end))
+			if target, err = readers[p].shift(ctx, epochs[p], s, s.clamp(offset), o.ShiftBy); err != nil {
+				return nil, err
+			}
 		}
-		changes = append(changes, OffsetChange{topic, p, offset, target, s.end - target, ""})
+		change := OffsetChange{Topic: topic, Partition: p, Offset: offset, NewOffset: target, LagRecords: s.end - target}
+		change.excludeGaps(epochs[p])
+		changes = append(changes, change)
 	}
-	return changes, err
+	return changes, nil
 }
 
 // ApplyReset commits through the coordinator, which refuses if the group has gained a member since.

@@ -166,3 +166,37 @@ func TestCommandsReadAcrossTheOffsetGap(t *testing.T) {
 		})
 	})
 }
+
+func TestGroupResetCountsNoOffsetGap(t *testing.T) {
+	t.Parallel()
+	c := newClaimant(t)
+	c.config.KafkaAddr = "127.0.0.1:0"
+	for i := range 3 { // three records before, between and after two gaps
+		if i > 0 {
+			typing(t, exitOK, "", "recover --yes "+c.config.Node.DataDir)
+		}
+		c.while(func(s *server.Server, at string) {
+			require.NoError(t, s.WaitReady(t.Context()))
+			if i == 0 {
+				typing(t, exitOK, "", "topic create orders -p 1"+at)
+			}
+			typing(t, exitOK, "a\nb\nc\n", "topic produce orders"+at)
+		})
+	}
+	c.while(func(s *server.Server, at string) {
+		require.NoError(t, s.WaitReady(t.Context()))
+		const reset = "group reset readers --topic orders --yes "
+		runSteps(t, []step{ // the last two columns are CHANGE and NEW LAG
+			{exitOK, "", reset + "--to 1" + at, ` 1 +\S+ +8\n`},
+			{exitOK, "", "group copy-offsets readers others --yes" + at, ` 1 +\S+ +8\n`},
+			{exitOK, "", reset + "--shift-by 1" + at, ` 2 +\+1 +7\n`},
+			{exitOK, "", reset + "--shift-by 5" + at, ` \+5 +2\n`},
+			{exitOK, "", reset + "--shift-by -2" + at, ` -2 +4\n`},
+			{exitOK, "", reset + "--shift-by -4" + at, ` 1 +-4 +8\n`},
+			{exitOK, "", reset + "--to 100" + at, ` 100 +\+2 +6\n`},
+			{exitOK, "", reset + "--shift-by 1" + at, ` \+1 +5\n`},
+			{exitOK, "", reset + "--shift-by 9223372036854775807" + at, ` \+5 +0\n`},
+			{exitOK, "", reset + "--shift-by -9223372036854775808" + at, ` 0 +-9 +9\n`},
+		})
+	})
+}

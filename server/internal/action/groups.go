@@ -90,7 +90,7 @@ func previewReset(reset *kafkaclient.Reset) *plan {
 	for _, c := range reset.Partitions {
 		committed, change := "", ""
 		if c.Offset != kafkaclient.Unknown {
-			committed, change = fmt.Sprint(c.Offset), fmt.Sprintf("%+d", c.NewOffset-c.Offset)
+			committed, change = fmt.Sprint(c.Offset), fmt.Sprintf("%+d", c.Change())
 		}
 		row := []string{c.Topic, fmt.Sprint(c.Partition), committed, fmt.Sprint(c.NewOffset), change, fmt.Sprint(c.LagRecords)}
 		p.Table = append(p.Table, row)

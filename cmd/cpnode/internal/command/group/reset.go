@@ -136,7 +136,7 @@ func showPlan(s *connection.KafkaSession, asks bool, table func(*output.Printer)
 
 func printReset(p *output.Printer, plan *kafkaclient.Reset) {
 	for _, c := range plan.Partitions {
-		p.Row(c.Topic, c.Partition, output.Known(c.Offset), c.NewOffset, output.KnownAs(c.Offset, fmt.Sprintf("%+d", c.NewOffset-c.Offset)),
+		p.Row(c.Topic, c.Partition, output.Known(c.Offset), c.NewOffset, output.KnownAs(c.Offset, fmt.Sprintf("%+d", c.Change())),
 			c.LagRecords)
 	}
 	p.Table("TOPIC", "PARTITION", "COMMITTED", "NEW", "CHANGE", "NEW LAG")

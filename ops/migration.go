@@ -147,6 +147,11 @@ func newLogOf(t *store.Topic) store.Log {
 	return l
 }
 
+// CreateEmptyLog adds a partition to the topic t, as create-topics does. A restore calls CreateEmptyLog outside the Raft log.
+func CreateEmptyLog(tx *store.WriteTx, key store.LogKey, t *store.Topic) error {
+	return tx.CreateLog(key, newLogOf(t))
+}
+
 // migratingTopic is a live topic that is being migrated. The embedded Migration is a private copy of the one in row, so a
 // decision may modify it, and then store it with put.
 type migratingTopic struct {

@@ -181,6 +181,31 @@ func TestGapIsAboveTheOffsetsOfAPurgedTopic(t *testing.T) {
 	})
 }
 
+func TestPartitionThatWasAddedLaterHasAGap(t *testing.T) {
+	testbed.Run(t, func(t *testbed.Bed) {
+		n := startRestorableNode(t, "table.enable=true", "table.format=text")
+		n.write("a=kept")
+		n.rows()
+		to := n.point()
+		_, err := n.admin().UpdatePartitions(t.Context(), 4, "orders")
+		require.NoError(t, err)
+		lost := &kgo.Record{Partition: 2, Value: []byte("lost")}
+		n.produce(n.client(), lost)
+		n.point()
+		n.restore(to)
+
+		logs := n.describe().Logs
+		require.Len(t, logs, 4)
+		require.Greater(t, logs[2].HighWatermark, lost.Offset+store.MinOffsetGap)
+		require.GreaterOrEqual(t, logs[3].HighWatermark, int64(store.MinOffsetGap))
+		n.produce(n.client(), &kgo.Record{Partition: 2, Value: []byte("new")})
+		checkpoint := map[string]map[int32]kgo.Offset{"orders": {2: kgo.NewOffset().At(lost.Offset + 1)}}
+		job := n.client(kgo.ConsumePartitions(checkpoint), kgo.ConsumeResetOffset(kgo.NoResetOffset()))
+		require.Equal(t, []string{"new"}, n.poll(job, 1))
+		require.ElementsMatch(t, []any{"kept", "new"}, column(n.rows(), "value"))
+	})
+}
+
 func TestReadOnlyRestoreHasNoGap(t *testing.T) {
 	testbed.Run(t, func(t *testbed.Bed) {
 		n := startRestorableNode(t)

@@ -2,7 +2,6 @@ package datadir
 
 import (
 	"cmp"
-	"maps"
 	"math"
 	"slices"
 
@@ -17,13 +16,14 @@ const minHeadroom = store.MinOffsetGap / 2
 type ShortGap struct {
 	Topic     string
 	Partition int32
-	// NextOffset is the partition's high watermark, and KnownEnd the highest end offset in an earlier cluster.
+	// NextOffset is the partition's high watermark, or 0 if the partition is missing. KnownEnd is the highest end offset in an earlier
+	// cluster.
 	NextOffset, KnownEnd int64
 }
 
 // FindShortGap returns the first partition of a restored state that does not continue safely above its known end offsets, or nil.
 func (k *KnownEnds) FindShortGap(tx *store.ReadTx) (*ShortGap, error) {
-	for _, key := range slices.SortedFunc(maps.Keys(k.logs), store.LogKey.Compare) {
+	for _, key := range k.sortedKeys() {
 		topic, hasTopic, err := tx.Topic(key.Topic)
 		if err != nil {
 			return nil, err
@@ -35,9 +35,12 @@ func (k *KnownEnds) FindShortGap(tx *store.ReadTx) (*ShortGap, error) {
 		if err != nil {
 			return nil, err
 		}
-		canGetGap := hasLog && l.HighWatermark < math.MaxInt64-maxOffsetGap
 		end := slices.MaxFunc(k.logs[key], func(a, b knownEnd) int { return cmp.Compare(a.offset, b.offset) }).offset
-		if canGetGap && l.HighWatermark-end < minHeadroom {
+		needsGap := l.HighWatermark < math.MaxInt64-maxOffsetGap // otherwise the log has exhausted its offsets
+		if !hasLog {
+			needsGap = end > 0 && canAddPartitions(&topic)
+		}
+		if needsGap && l.HighWatermark-end < minHeadroom {
 			return &ShortGap{topic.Name, key.Partition, l.HighWatermark, end}, nil
 		}
 	}

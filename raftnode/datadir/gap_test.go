@@ -83,6 +83,30 @@ func TestGapReachesEveryPartitionAtEveryLevel(t *testing.T) {
 	}
 }
 
+func TestLaterPartitionsAreAddedAtEveryLevel(t *testing.T) {
+	for _, level := range []uint64{ops.PreviousFeatureLevel, ops.FeatureLevel} {
+		s := formerState(t, level, 1, 0)
+		var known KnownEnds
+		known.add(store.LogKey{Topic: orders, Partition: 1}, knownEnd{offset: 1 << 30, atMs: time.Now().UnixMilli()})
+		known.add(store.LogKey{Topic: store.TopicID{9}}, knownEnd{offset: 1}) // a later topic stays lost
+		findShortGap := func() (short *ShortGap) {
+			require.NoError(t, s.View(func(tx *store.ReadTx) (err error) {
+				short, err = known.FindShortGap(tx)
+				return err
+			}))
+			return short
+		}
+		require.Equal(t, &ShortGap{Topic: "orders", Partition: 1, KnownEnd: 1 << 30}, findShortGap())
+
+		mustRestore(t, s, GapOptions{FindEnds: func(_ *store.Store, _ string, ends *KnownEnds) error {
+			*ends = known
+			return nil
+		}})
+		require.Len(t, gapsOf(t, s), 2)
+		require.Nil(t, findShortGap())
+	}
+}
+
 func TestOnlyTopicsThatCanAssignOffsetsGetAGap(t *testing.T) {
 	require.True(t, assignsOffsets(&store.Topic{Deleted: true, PurgeAt: 1}), "in the trash")
 	require.False(t, assignsOffsets(&store.Topic{Deleted: true}))

@@ -48,6 +48,9 @@ func beginLineage(
 	var ends restoredEnds
 	if gaps != nil {
 		ends = gaps.restoredEnds
+		if err := gaps.known.addLaterPartitions(s); err != nil {
+			return raised, err
+		}
 		if err := inSteps(s, gaps.appendGaps); err != nil {
 			return raised, err
 		}

@@ -14,7 +14,7 @@ import (
 )
 
 // A restore or recovery without an object store only estimates its offset gaps. So the claim of a read-only cluster replays the archives
-// that the claim discards, and compares their end offsets with the gaps.
+// that the claim discards, compares their end offsets with the gaps, and keeps the holds of later backups.
 
 const (
 	// claimReplayWait is how long one claim waits for the replay. The response must arrive within a client's attempt timeout.
@@ -30,14 +30,42 @@ type claimReplay struct {
 	err  error
 }
 
-// checkArchivedEnds returns an error if an archive shows that the offset gap of a partition is too short.
-func (t *term) checkArchivedEnds(ctx context.Context) error {
+// succeedArchives prepares a read-only cluster to replace the owner. succeedArchives fails if an offset gap is too short, and otherwise
+// adds the holds of the owner's later backups.
+func (t *term) succeedArchives(ctx context.Context) error {
 	ends, err := t.archivedEnds(ctx)
 	if err != nil {
 		return err
 	}
+	if err := t.checkArchivedEnds(ctx, ends); err != nil {
+		return err
+	}
+	return t.addLaterHolds(ctx, ends)
+}
+
+// addLaterHolds commits the holds that the state is missing. The holds must precede the takeover, after which the cluster deletes objects.
+func (t *term) addLaterHolds(ctx context.Context, ends *datadir.KnownEnds) error {
+	var later store.Holds
+	var canNarrow bool
+	_, err := t.node.View(ctx, raftnode.ReadOptions{}, func(tx *store.ReadTx) (err error) {
+		canNarrow = tx.Meta().FeatureLevel >= store.NarrowHoldLevel
+		later, err = ends.LaterHolds(tx, t.node.Now().UnixMilli())
+		return err
+	})
+	for i := 0; i < len(later) && err == nil; i++ {
+		update := ops.UpdateHolds{NowMs: later[i].From, Until: later[i].Until} // NowMs is the start of the new hold
+		if canNarrow {
+			update.Narrow = store.Hold{From: later[i].From, Until: later[i].Until}
+		}
+		_, err = t.node.Propose(ctx, &update)
+	}
+	return err
+}
+
+// checkArchivedEnds returns an error if an archive shows that the offset gap of a partition is too short.
+func (t *term) checkArchivedEnds(ctx context.Context, ends *datadir.KnownEnds) error {
 	var short *datadir.ShortGap
-	_, err = t.node.View(ctx, raftnode.ReadOptions{}, func(tx *store.ReadTx) (err error) {
+	_, err := t.node.View(ctx, raftnode.ReadOptions{}, func(tx *store.ReadTx) (err error) {
 		short, err = ends.FindShortGap(tx)
 		return err
 	})

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"time"
 
 	"github.com/cpnode/cpnode/archive/internal/layout"
 	"github.com/cpnode/cpnode/archive/internal/replay"
@@ -15,10 +16,10 @@ import (
 )
 
 // EndFinder reads from the archives of a prefix how far the partitions of a restored state have grown since that state. A restore or
-// recovery puts its offset gaps above those end offsets.
+// recovery puts its offset gaps above those end offsets. EndFinder also reads the holds of later backups.
 type EndFinder struct {
 	Objects objectstore.Store
-	// Notice is called with a message for the operator if an archive cannot be read.
+	// Notice is called with a message for the operator if an archive cannot be read, or has the holds of later backups.
 	Notice func(string)
 
 	ownCluster  string // the new cluster, whose claim has no archive yet
@@ -45,7 +46,16 @@ func (f EndFinder) Find(ctx context.Context, state *store.Store, workDir string,
 	if err != nil {
 		return err
 	}
-	return f.addOwners(ctx, workDir, ends)
+	if err := f.addOwners(ctx, workDir, ends); err != nil {
+		return err
+	}
+	return state.View(func(tx *store.ReadTx) error {
+		later, err := ends.LaterHolds(tx, time.Now().UnixMilli())
+		if len(later) > 0 {
+			f.Notice(describeKeptHolds(later))
+		}
+		return err
+	})
 }
 
 // addOwners adds the end offsets from the archives of all owners from f.formerClaim on. addOwners fails only if ctx is done.
@@ -97,7 +107,8 @@ func (f EndFinder) addOwner(ctx context.Context, owner layout.Owner, path string
 	return err
 }
 
-// replayFrom replays an archive from the base at an index, and adds the end offsets of the last state that the replay reaches.
+// replayFrom replays an archive from the base at an index, and adds the end offsets of the last state that the replay reaches. The holds
+// of that state replace those of earlier owners, which a later owner has inherited or released.
 func (f EndFinder) replayFrom(ctx context.Context, c *layout.Catalog, base uint64, path string, ends *datadir.KnownEnds) error {
 	r, err := replay.Open(ctx, replay.Source{Objects: f.Objects, ToIndex: base}, c, path)
 	if err != nil {
@@ -105,5 +116,9 @@ func (f EndFinder) replayFrom(ctx context.Context, c *layout.Catalog, base uint6
 	}
 	r.BeforePurge = ends.AddDeletedLogs
 	err = r.Continue(ctx, replay.Source{Objects: f.Objects}, c)
-	return errors.Join(err, r.State.View(ends.AddState), r.State.Close())
+	holds, holdsErr := holdsOf(r.State)
+	if holdsErr == nil {
+		ends.Holds = holds
+	}
+	return errors.Join(err, holdsErr, r.State.View(ends.AddState), r.State.Close())
 }

@@ -34,7 +34,8 @@ func (a *Archiver) Claim(ctx context.Context) error {
 }
 
 // checkOffsetGap returns an error if the cluster is read-only, and might reuse offsets of the prefix's owner once writable. Only a restore
-// or a recovery skips those offsets, and only the offsets that the owner can have assigned by then.
+// or a recovery skips those offsets, and only the offsets that the owner can have assigned by then. If the gaps suffice, the
+// cluster adopts the holds of the owner's later backups.
 func (t *term) checkOffsetGap(ctx context.Context) error {
 	lineage := t.node.Lineage()
 	switch {
@@ -60,7 +61,7 @@ func (t *term) checkOffsetGap(ctx context.Context) error {
 		return ops.Errorf(ops.InvalidRequest, "this cluster might reuse offsets, because cluster %s has run since the restore: "+
 			"once that cluster has stopped, %s", owner, offsetGapRemedy)
 	}
-	return t.checkArchivedEnds(ctx)
+	return t.succeedArchives(ctx)
 }
 
 // Abandon discards the archive, so that object deletion no longer waits for archiving. The bases and segments are deleted.

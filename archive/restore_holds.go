@@ -24,7 +24,7 @@ func (r *restorer) laterHolds(replayed *replay.Replayer, workDir string) (later 
 	if err != nil {
 		return nil, err
 	}
-	now, until := time.Now().UnixMilli(), int64(0)
+	now := time.Now().UnixMilli()
 	for _, from := range sources {
 		holds, err := r.replayHolds(from, filepath.Join(workDir, "newest.db"))
 		if r.ctx.Err() != nil {
@@ -35,15 +35,24 @@ func (r *restorer) laterHolds(replayed *replay.Replayer, workDir string) (later 
 		}
 		for _, h := range holds {
 			if h.Until > now && !slices.Contains(known, h) && !slices.Contains(later, h) {
-				later, until = append(later, h), max(until, h.Until)
+				later = append(later, h)
 			}
 		}
 	}
 	if len(later) == 0 {
 		return nil, nil
 	}
-	r.notify("note: the holds of later backups are kept, the last until %s", time.UnixMilli(until).UTC().Format(time.RFC3339))
+	r.notify("%s", describeKeptHolds(later))
 	return later, nil
+}
+
+// describeKeptHolds returns the operator's note about the holds of later backups.
+func describeKeptHolds(later store.Holds) string {
+	var until int64
+	for _, h := range later {
+		until = max(until, h.Until)
+	}
+	return "note: the holds of later backups are kept, the last until " + time.UnixMilli(until).UTC().Format(time.RFC3339)
 }
 
 // laterSources returns a Source for each newer state that the restore replaces: the end of the selected archive, and the end of the

@@ -8,6 +8,7 @@ import (
 
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/archive"
+	"github.com/cpnode/cpnode/raftnode/datadir"
 	"github.com/cpnode/cpnode/test/framework/simtime"
 )
 
@@ -42,6 +43,44 @@ func TestRestoreOfAnEarlierStateKeepsLaterHolds(t *testing.T) {
 		restored.mustRun("file-cleaner")
 		require.False(t, restored.exists(key))
 	})
+}
+
+func TestTakeoverFromAFileKeepsLaterHolds(t *testing.T) {
+	for name, hasStore := range map[string]bool{"at the restore": true, "at the claim": false} {
+		t.Run(name, func(t *testing.T) {
+			simtime.Run(t, func(t *testing.T) {
+				old := startOwner(t, newBucket())
+				key := old.mustWrite()
+				old.hold(time.Second) // the hold of the restored backup ends first
+				var gap datadir.GapOptions
+				if hasStore {
+					gap = gapFromArchive(t, old.objects.another())
+				}
+				c := restoreOlderFile(t, old, gap, func() { old.hold(time.Hour) })
+				if hasStore {
+					id, err := datadir.Read(c.Node.DataDir)
+					require.NoError(t, err)
+					owners, err := archive.Owners(t.Context(), old.objects)
+					require.NoError(t, err)
+					require.NoError(t, archive.ClaimFor(t.Context(), old.objects, id.Cluster.String(), owners[0]))
+				}
+				restored := start(t, c)
+				if !hasStore {
+					require.NoError(t, restored.forceClaim())
+				}
+				time.Sleep(time.Minute)
+				later := restored.mustWrite()
+				restored.deleteRecords()
+				restored.mustRun("file-cleaner")
+				require.True(t, restored.exists(key))
+				require.False(t, restored.exists(later), "the hold is narrowed")
+
+				time.Sleep(time.Hour)
+				restored.mustRun("file-cleaner")
+				require.False(t, restored.exists(key))
+			})
+		})
+	}
 }
 
 func TestRestoreWarnsOfHoldsThatItCannotRead(t *testing.T) {

@@ -40,6 +40,8 @@ type GapOptions struct {
 type KnownEnds struct {
 	// UnseenRestores counts later restores whose end offsets are unknown. Each restore has added at least store.MinOffsetGap.
 	UnseenRestores int64
+	// Holds are the backup holds of the newest known state. The new cluster keeps them, because it takes over the deletion of objects.
+	Holds store.Holds
 
 	logs map[store.LogKey][]knownEnd
 }

@@ -32,6 +32,11 @@ func beginLineage(
 		if err := setLineage(tx, lineage, origin); err != nil {
 			return err
 		}
+		if gaps != nil {
+			if err := gaps.known.addLaterHolds(tx, gaps.nowMs); err != nil {
+				return err
+			}
+		}
 		if err := tx.NarrowHolds(); err != nil {
 			return err
 		}

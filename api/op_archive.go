@@ -34,6 +34,8 @@ type ArchiveHooks struct {
 	// CheckClaim, if set, is called before Claim, which makes this cluster the owner of its object store prefix. CheckClaim looks up
 	// the state's objects, and rejects a claim on the wrong store.
 	CheckClaim func(context.Context, *ArchiveClaimRequest) (ClaimedObjects, error)
+	// Mirrored, if set, is called before Claim, and returns the zero value unless the claim takes over a mirror's copy of another cluster.
+	Mirrored func(context.Context) (MirroredCluster, error)
 }
 
 // ArchiveClaimRequest makes this cluster the owner of its object store prefix, and of the objects of the clusters that it was
@@ -49,10 +51,18 @@ type ClaimedObjects struct {
 	Missing int64 `json:"missing" doc:"Checked objects that are missing from the store."`
 }
 
+// MirroredCluster is the cluster that a mirror has copied to the claimed prefix. That cluster reads only its own object store, so the claim
+// does not end the cluster.
+type MirroredCluster struct {
+	ClusterID string `json:"cluster_id" doc:"The cluster that the mirror has copied."`
+	Source    string `json:"source" doc:"The location of that cluster's object store; empty if the mirror never caught up."`
+}
+
 // ArchiveClaimResponse is the status afterwards.
 type ArchiveClaimResponse struct {
-	Archive ArchiveStatus  `json:"archive"`
-	Objects ClaimedObjects `json:"objects,omitzero" doc:"Absent if the state refers to no objects."`
+	Archive  ArchiveStatus   `json:"archive"`
+	Objects  ClaimedObjects  `json:"objects,omitzero" doc:"Absent if the state refers to no objects."`
+	NotEnded MirroredCluster `json:"not_ended,omitzero" doc:"After the claim of a mirror's copy: the old cluster, which is not ended."`
 }
 
 // ArchiveAbandonRequest abandons the archive. Objects are then deleted without waiting for the archive, and the cluster can no
@@ -80,10 +90,14 @@ func archiveClaim(ctx context.Context, e *Embedded, r *ArchiveClaimRequest) (*Ar
 	if hooks.CheckClaim != nil {
 		objects, err = hooks.CheckClaim(ctx, r)
 	}
+	var mirrored MirroredCluster
+	if err == nil && hooks.Mirrored != nil {
+		mirrored, err = hooks.Mirrored(ctx)
+	}
 	if err == nil {
 		err = hooks.Claim(ctx)
 	}
-	return &ArchiveClaimResponse{hooks.Status(), objects}, err
+	return &ArchiveClaimResponse{hooks.Status(), objects, mirrored}, err
 }
 
 func archiveAbandon(ctx context.Context, e *Embedded, _ *ArchiveAbandonRequest) (*ArchiveAbandonResponse, error) {

@@ -65,6 +65,7 @@ func (w *workerSet) startArchiver() {
 			return status
 		},
 		CheckClaim: w.checkClaim,
+		Mirrored:   w.mirroredCluster,
 		Claim: func(ctx context.Context) error {
 			if err := a.Claim(ctx); err != nil {
 				return archiveError(err)

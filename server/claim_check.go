@@ -73,6 +73,19 @@ func (s *Server) checkClaim(ctx context.Context, r *api.ArchiveClaimRequest) (ap
 		location, found.Missing, found.Checked, found.Needed)
 }
 
+// mirroredCluster returns the cluster that a read-only cluster's claim replaces, if the prefix is a mirror's copy of that cluster.
+func (s *Server) mirroredCluster(ctx context.Context) (none api.MirroredCluster, _ error) {
+	if s.node.Lineage().Archive != store.ArchiveReadOnly {
+		return none, nil
+	}
+	owners, err := archive.Inspect(ctx, s.observed)
+	owners = slices.DeleteFunc(owners, func(o archive.Summary) bool { return o.ClusterID == s.clusterID() }) // of an interrupted claim
+	if n := len(owners); n > 0 && owners[n-1].Copy != nil {
+		return api.MirroredCluster{ClusterID: owners[n-1].ClusterID, Source: owners[n-1].Copy.Source}, nil
+	}
+	return none, archiveError(err)
+}
+
 // checkOwnerIsDown keeps the claim of a read-only cluster, which may be a drill, from ending an owner that is running.
 func (s *Server) checkOwnerIsDown(ctx context.Context, owner string) error {
 	const askTimeout = 3 * time.Second

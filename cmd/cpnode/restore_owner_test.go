@@ -83,3 +83,40 @@ func TestRestoreOfAFileTakesOverOnlyFromAStoppedOwner(t *testing.T) {
 	requireState(restoreOn(prod, " --yes", "the new cluster owns the prefix"), store.ArchiveOwned)
 	require.FileExists(t, endMarker(prod.bucket(), id))
 }
+
+func TestFailoverFromAFileEndsTheSourceOrSaysSo(t *testing.T) {
+	t.Parallel()
+	old, id := newProduction(t)
+	file := filepath.Join(t.TempDir(), "backup")
+	old.while(func(_ *server.Server, at string) { typing(t, exitOK, "", "backup "+file+at) })
+	copies := []string{mirrorByHand(t, old.bucket()), mirrorByHand(t, old.bucket()), mirrorByHand(t, old.bucket())}
+	restoreOn := func(copied, flags, output string) *claimant {
+		c := newClaimant(t)
+		c.config.ObjectStore.Directory, c.config.ObjectStore.Prefix = copied, ""
+		line := "restore " + file + " --node-id a --data-dir " + c.config.Node.DataDir + " --object.store.url file://" + copied
+		runSteps(t, []step{{exitOK, "", line + flags, output}})
+		return c
+	}
+	var drill *claimant
+	old.while(func(*server.Server, string) {
+		drill = restoreOn(copies[0], " --yes", "is read-only until .* was running at")
+	})
+	require.Len(t, ownersOf(t, copies[0]), 1)
+
+	notEnded := "(?s)the old cluster " + id + " was NOT ended.* archive end --cluster " + id + " --object.store.url file://" + old.bucket()
+	drill.while(func(s *server.Server, at string) {
+		require.NoError(t, s.WaitReady(t.Context()))
+		runSteps(t, []step{{exitOK, "", "archive claim --yes --force" + at, notEnded}})
+	})
+	require.NoError(t, os.Rename(old.bucket(), old.bucket()+"-unreachable"))
+	restoreOn(copies[1], " --yes", notEnded)
+	require.NoError(t, os.Rename(old.bucket()+"-unreachable", old.bucket()))
+	require.NoFileExists(t, endMarker(old.bucket(), id))
+
+	restored := restoreOn(copies[2], " --yes --force", "(?s)stops the mirror permanently.*the old cluster "+id+" is ended")
+	restored.while(func(s *server.Server, _ string) {
+		require.NoError(t, s.WaitReady(t.Context()))
+		require.Equal(t, store.ArchiveOwned, s.Node().Lineage().Archive)
+	})
+	old.requireEnds("has taken over", nil)
+}

@@ -219,14 +219,27 @@ this cluster.`,
 			return err
 		}
 		response, err := s.ArchiveClaim(ctx, &api.ArchiveClaimRequest{Force: *force})
+		var source *sourceResult
 		if err == nil {
+			source = warnOfMirroredCluster(s.Cmd, response.NotEnded)
 			warnOfMissingObjects(s.Cmd, response.Objects)
 			warnOfDisabledArchive(s.Cmd, response.Archive)
 		}
 		return s.Report(response, err, func(p *output.Printer) {
 			p.Linef("cluster %s owns %s", status.ClusterID, claimedPrefix(status.Archive))
+			printSource(p, source)
 		})
 	})
+}
+
+// warnOfMirroredCluster returns nil unless the claimed prefix was a mirror's copy.
+func warnOfMirroredCluster(cmd *cobra.Command, old api.MirroredCluster) *sourceResult {
+	if old.ClusterID == "" {
+		return nil
+	}
+	source := &sourceResult{ClusterID: old.ClusterID, Copy: &archive.Copy{Source: old.Source}}
+	source.warnNotEnded(cmd, "the prefix was a mirror's copy, which that cluster does not read")
+	return source
 }
 
 // hasForkedArchive is false for a copy of a cluster without an archive, which a claim does cure.

@@ -146,18 +146,18 @@ func (f *restoreFlags) runFromFile(cmd *cobra.Command, file string) error {
 		return cmp.Or(guard.InterruptedBeforeChange(cmd.Context()), err)
 	}
 	found := restore.CheckObjects(cmd.Context(), f.dir, objects, openErr)
-	tables := checkRestoredTables(cmd, f.dir, objects, openErr, nil)
+	result := restoreResult{RestoreReport: report, Objects: found, Tables: checkRestoredTables(cmd, f.dir, objects, openErr, nil)}
 	switch {
 	case f.readOnly:
 	case openErr != nil:
 		fmt.Fprintf(cmd.ErrOrStderr(), "note: if another cluster owns the object store prefix, the new cluster is read-only until `%s "+
 			"archive claim`\n", cli.Program)
 	default:
-		if err := f.offerTakeover(cmd, objects, report, found, began); err != nil {
+		if result.Source, err = f.offerTakeover(cmd, objects, report, found, began); err != nil {
 			return err
 		}
 	}
-	return cli.Verdict(!named || found.Complete(), f.print(cmd, restoreResult{RestoreReport: report, Objects: found, Tables: tables}))
+	return cli.Verdict(!named || found.Complete(), f.print(cmd, result))
 }
 
 func (f *restoreFlags) print(cmd *cobra.Command, r restoreResult) error {

@@ -6,7 +6,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/cpnode/cpnode/archive"
-	"github.com/cpnode/cpnode/archive/liveness"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/cli"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/guard"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/output"
@@ -20,17 +19,13 @@ import (
 
 // bucketRestore is one run of `cpnode restore --from-bucket`.
 type bucketRestore struct {
-	*restoreFlags
-	cmd     *cobra.Command
+	failover
 	objects objectstore.Store
-	store   objectstore.Config // the configuration of objects
 
-	tables         []store.Table
-	tableWarnings  []string
-	confirmed      bool
-	mirrored       *archive.Summary // the newest cluster that a mirror has copied here; nil unless the state is from a copy
-	owner          *archive.Summary // the newest claim at the time of the confirmation
-	recordedSource *liveness.Source // the source that the copy records; nil with --end-source
+	tables        []store.Table
+	tableWarnings []string
+	confirmed     bool
+	owner         *archive.Summary // the newest claim at the time of the confirmation
 }
 
 func (f *restoreFlags) runFromBucket(cmd *cobra.Command) error {
@@ -53,15 +48,11 @@ func (f *restoreFlags) runFromBucket(cmd *cobra.Command) error {
 	}
 	defer objects.Close() //nolint:errcheck // every put was confirmed
 	source.Objects = objects
-	r := &bucketRestore{restoreFlags: f, cmd: cmd, objects: objects}
+	r := &bucketRestore{failover: failover{restoreFlags: f, cmd: cmd}, objects: objects}
 	if r.store, err = loaded.ObjectStoreWithSecret(); err != nil {
 		return err
 	}
-	defer func() {
-		if r.recordedSource != nil {
-			r.recordedSource.Close()
-		}
-	}()
+	defer r.close()
 	options := archive.RestoreOptions{Source: source, ReadOnly: f.readOnly, Notice: r.say, Confirm: r.confirm}
 	options.ExtraOffsets = int64(*f.extraOffsets)
 	options.BeforeClaim = r.checkOwnerStopped
@@ -99,20 +90,26 @@ func (r *bucketRestore) confirm(p archive.Point) error {
 	if len(owners) > 0 {
 		r.owner = &owners[len(owners)-1]
 	}
-	question := takeoverQuestion
-	if copied := currentCopy(owners); copied != nil {
-		r.say(describeCopy(copied))
-		if !r.readOnly {
-			r.say("The restore stops the mirror permanently.")
-		}
-		question = "Take over the copy with this state? The old cluster ends if its bucket can be reached, and the writes that it " +
-			"acknowledged after this state are lost."
-	}
+	question := r.announceTakeover(r.cmd, owners)
 	r.warnOfTables()
 	guard.NameCluster(r.cmd, "Cluster "+p.ClusterID)
 	err = guard.Confirm(r.cmd, *r.yes || r.readOnly, question)
 	r.confirmed = err == nil
 	return err
+}
+
+// announceTakeover describes the prefix if it is a mirror's copy, and returns the question that confirms the takeover.
+func (f *restoreFlags) announceTakeover(cmd *cobra.Command, owners []archive.Summary) string {
+	copied := currentCopy(owners)
+	if copied == nil {
+		return takeoverQuestion
+	}
+	fmt.Fprintln(cmd.ErrOrStderr(), output.Printable(describeCopy(copied)))
+	if !f.readOnly {
+		fmt.Fprintln(cmd.ErrOrStderr(), "The restore stops the mirror permanently.")
+	}
+	return "Take over the copy with this state? The old cluster ends if its bucket can be reached, and the writes that it " +
+		"acknowledged after this state are lost."
 }
 
 // mirroredCluster goes by the claim of the restored cluster, since an interrupted restore may have left its own above that.

@@ -54,15 +54,9 @@ func announceWait(cmd *cobra.Command, cluster string) func(time.Duration) {
 // checkOwnerStopped is the last step before the claim. The result is an error if the owner of the prefix is running, or the cluster that a
 // mirror has copied here. checkOwnerStopped also opens the copy's source, through which endOldCluster ends that cluster.
 func (r *bucketRestore) checkOwnerStopped(t archive.Takeover) error {
-	if r.force {
-		if r.mirrored != nil && r.endSource == "" {
-			r.recordedSource = liveness.OpenSource(r.cmd.Context(), r.store, r.mirrored)
-		}
-		return nil
-	}
 	err := r.checkOwnerOfPrefix(t)
 	if err == nil && r.mirrored != nil && r.endSource == "" { // --end-source is an explicit order to end that cluster
-		err = r.checkMirroredCluster(t)
+		err = r.checkMirroredCluster(t.FormerNodes)
 	}
 	if running, ok := errors.AsType[*liveness.RunningError](err); ok {
 		return fmt.Errorf("%w, so nothing was changed: stop that cluster first, use --read-only for a drill, or end that cluster "+
@@ -73,7 +67,7 @@ func (r *bucketRestore) checkOwnerStopped(t archive.Takeover) error {
 
 func (r *bucketRestore) checkOwnerOfPrefix(t archive.Takeover) error {
 	ctx, owner := r.cmd.Context(), r.owner
-	if owner == nil || owner.Copy != nil || owner.Ended {
+	if r.force || owner == nil || owner.Copy != nil || owner.Ended {
 		return nil
 	}
 	check, err := liveness.For(ctx, r.objects, owner.ClusterID, r.peerOptions(r.cmd))
@@ -85,44 +79,44 @@ func (r *bucketRestore) checkOwnerOfPrefix(t archive.Takeover) error {
 	return check.Run(ctx)
 }
 
-func (r *bucketRestore) checkMirroredCluster(t archive.Takeover) (err error) {
-	ctx, cluster, options := r.cmd.Context(), r.mirrored.ClusterID, r.peerOptions(r.cmd)
-	// The nodes may have survived their bucket.
-	if err := (&liveness.Check{Cluster: cluster, Nodes: t.FormerNodes, Peer: options}).Run(ctx); err != nil {
-		return err
-	}
-	r.recordedSource, err = liveness.CheckSource(ctx, r.store, r.mirrored, options, announceWait(r.cmd, cluster))
-	return err
-}
-
 // offerTakeover lets the cluster that was restored from a backup file take over the prefix, if the owner has stopped. Otherwise
 // offerTakeover explains that the cluster is read-only. The directory is complete in either case. began is the start of the restore.
+// The result is set after the takeover of a mirror's copy.
 func (f *restoreFlags) offerTakeover(
 	cmd *cobra.Command, objects objectstore.Store, report raftnode.RestoreReport, found restore.Objects, began time.Time,
-) error {
+) (*sourceResult, error) {
 	owners, err := archive.Inspect(cmd.Context(), objects)
 	if err == nil && len(owners) == 0 {
-		return nil
+		return nil, nil
 	}
+	old := &failover{restoreFlags: f, cmd: cmd, mirrored: mirroredCluster(owners, report.FormerClusterID)}
+	defer old.close()
 	if err == nil && !found.Complete() && !f.force { // the owner's archive may be the better source
 		err = errors.New("objects of the backup are missing")
 	}
 	if err == nil {
 		err = f.confirmTakeover(cmd, objects, owners, report)
 	}
+	if err == nil && old.mirrored != nil {
+		err = old.checkBeforeFileTakeover(objects, began)
+	}
 	if err == nil { // also with --force, which overrides only the check for a running owner
 		err = checkStillSince(cmd.Context(), objects, owners[len(owners)-1].ClusterID, began)
 	}
 	if err != nil {
 		output.Warn(cmd, fmt.Sprintf("the new cluster is read-only until `%s archive claim` takes over the prefix: %v", cli.Program, err))
-		return cmd.Context().Err()
+		return nil, cmd.Context().Err()
 	}
 	if err := archive.ClaimFor(cmd.Context(), objects, report.ClusterID, owners[len(owners)-1].Owner); err != nil {
-		return fmt.Errorf("%s is restored, but the takeover of the prefix has failed: %w; start the node, and run `%s archive claim` "+
+		return nil, fmt.Errorf("%s is restored, but the takeover of the prefix has failed: %w; start the node, and run `%s archive claim` "+
 			"if the cluster is read-only", f.dir, err, cli.Program)
 	}
-	fmt.Fprintf(cmd.ErrOrStderr(), "the new cluster owns the prefix, and %s\n", describeEnd(owners[len(owners)-1].ClusterID))
-	return nil
+	outcome := describeEnd(owners[len(owners)-1].ClusterID)
+	if currentCopy(owners) != nil { // that cluster reads no marker here
+		outcome = "the mirror stops"
+	}
+	fmt.Fprintf(cmd.ErrOrStderr(), "the new cluster owns the prefix, and %s\n", outcome)
+	return old.endOldCluster(nil, report.FormerClusterID, report.ClusterID), nil
 }
 
 // confirmTakeover returns why the cluster of a backup must not replace the last of owners, or nil.
@@ -131,15 +125,13 @@ func (f *restoreFlags) confirmTakeover(
 ) error {
 	ctx, owner := cmd.Context(), owners[len(owners)-1]
 	switch {
-	case owner.Copy != nil:
-		return errors.New("the prefix is a mirror's copy")
 	case claimOf(owners, report.FormerClusterID) == nil: // the prefix may be mistyped
 		return fmt.Errorf("cluster %s owns the prefix, and the backup's cluster has never owned the prefix", owner.ClusterID)
 	case !*f.yes && !input.CanPrompt(cmd):
 		return fmt.Errorf("cluster %s owns the prefix, and --yes was not given", owner.ClusterID)
 	}
 	checkStopped := func() error { return nil }
-	if !f.force && !owner.Ended {
+	if !f.force && !owner.Ended && owner.Copy == nil { // a mirrored cluster is looked for at its source
 		check, err := liveness.For(ctx, objects, owner.ClusterID, f.peerOptions(cmd))
 		if err != nil {
 			return err
@@ -154,8 +146,9 @@ func (f *restoreFlags) confirmTakeover(
 		output.Warn(cmd, fmt.Sprintf("the archive reaches %s, and is newer than the backup: `%s restore --from-bucket` loses less",
 			output.Time(owner.Ranges[n-1].LastTime), cli.Program))
 	}
+	question := f.announceTakeover(cmd, owners)
 	guard.NameCluster(cmd, "Cluster "+owner.ClusterID)
-	if err := guard.Confirm(cmd, *f.yes, takeoverQuestion); err != nil {
+	if err := guard.Confirm(cmd, *f.yes, question); err != nil {
 		return errors.New("the takeover was not confirmed")
 	}
 	return checkStopped() // the owner may have started during the prompt

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -13,6 +14,7 @@ import (
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/cli"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/output"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/settings"
+	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/objectstore/storelocation"
 )
 
@@ -26,6 +28,66 @@ type sourceResult struct {
 	Problem    string        `json:"problem,omitempty"`
 	EndCommand string        `json:"end_command,omitempty"`
 	Copy       *archive.Copy `json:"copy,omitempty"`
+}
+
+// failover is the part of a restore that checks and ends the cluster whose bucket was copied.
+type failover struct {
+	*restoreFlags
+	cmd   *cobra.Command
+	store objectstore.Config // the configuration of the store that is restored from
+
+	mirrored       *archive.Summary // the newest cluster that a mirror has copied here; nil unless the state is from a copy
+	recordedSource *liveness.Source // the source that the copy records; nil with --end-source
+}
+
+func (r *failover) close() {
+	if r.recordedSource != nil {
+		r.recordedSource.Close()
+	}
+}
+
+// checkMirroredCluster returns a *liveness.RunningError if the mirrored cluster responds at the Raft addresses nodes, or through the source
+// that the copy records. checkMirroredCluster also opens that source, and does nothing else with --force.
+func (r *failover) checkMirroredCluster(nodes []string) (err error) {
+	ctx, cluster := r.cmd.Context(), r.mirrored.ClusterID
+	if r.force {
+		r.recordedSource = liveness.OpenSource(ctx, r.store, r.mirrored)
+		return nil
+	}
+	// The nodes may have survived their bucket.
+	options := r.peerOptions(r.cmd)
+	if err := (&liveness.Check{Cluster: cluster, Nodes: nodes, Peer: options}).Run(ctx); err != nil {
+		return err
+	}
+	r.recordedSource, err = liveness.CheckSource(ctx, r.store, r.mirrored, options, announceWait(r.cmd, cluster))
+	return err
+}
+
+// checkBeforeFileTakeover returns why the cluster of a backup file must not replace the mirrored cluster, or nil. objects is the copy, and
+// began is the start of the restore.
+func (r *failover) checkBeforeFileTakeover(objects objectstore.Store, began time.Time) error {
+	loaded, err := settings.LoadStore(r.cmd)
+	if err != nil {
+		return err
+	}
+	if r.store, err = loaded.ObjectStoreWithSecret(); err != nil {
+		return err
+	}
+	cluster := r.mirrored.ClusterID
+	copied, err := archive.ActivityOf(r.cmd.Context(), objects, cluster)
+	if err != nil {
+		return err
+	}
+	if err := r.checkMirroredCluster(copied.Nodes); err != nil || r.recordedSource.Problem != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(r.cmd.Context(), liveness.SourceTimeout)
+	defer cancel()
+	// A source that fails is the usual reason for a failover, so only a proven change counts.
+	if atSource, err := archive.ActivityOf(ctx, r.recordedSource.Objects, cluster); err == nil && atSource.ChangedAt.After(began) {
+		return fmt.Errorf("cluster %s has run during this restore", cluster)
+	}
+	return nil
 }
 
 func isURL(text string) bool { return strings.Contains(text, "://") }
@@ -47,7 +109,7 @@ func loadEndSource(cmd *cobra.Command, fileOrURL string) (l *config.Loaded, err 
 }
 
 // endOldCluster follows the restore, which does not depend on it. It returns nil if nothing suggests that the prefix was a copy.
-func (r *bucketRestore) endOldCluster(oldStore *config.Loaded, restored, by string) *sourceResult {
+func (r *failover) endOldCluster(oldStore *config.Loaded, restored, by string) *sourceResult {
 	if r.readOnly || (r.mirrored == nil && oldStore == nil) {
 		return nil
 	}
@@ -66,13 +128,18 @@ func (r *bucketRestore) endOldCluster(oldStore *config.Loaded, restored, by stri
 		result.Ended = true
 		return result
 	}
-	result.Problem = err.Error()
-	result.EndCommand = fmt.Sprintf("%s archive end --cluster %s %s", cli.Program, result.ClusterID, oldStoreWords(result.Copy))
-	output.Warn(r.cmd, fmt.Sprintf("the old cluster %s was NOT ended: %s", result.ClusterID, result.Problem))
+	result.warnNotEnded(r.cmd, err.Error())
 	return result
 }
 
-func (r *bucketRestore) endThrough(oldStore *config.Loaded, cluster, by string) error {
+// warnNotEnded records and prints why the old cluster was not ended.
+func (s *sourceResult) warnNotEnded(cmd *cobra.Command, problem string) {
+	s.Problem = problem
+	s.EndCommand = fmt.Sprintf("%s archive end --cluster %s %s", cli.Program, s.ClusterID, oldStoreWords(s.Copy))
+	output.Warn(cmd, fmt.Sprintf("the old cluster %s was NOT ended: %s", s.ClusterID, problem))
+}
+
+func (r *failover) endThrough(oldStore *config.Loaded, cluster, by string) error {
 	ctx, cancel := context.WithTimeout(r.cmd.Context(), liveness.SourceTimeout)
 	defer cancel()
 	location := storelocation.Of(oldStore.ObjectStore)
@@ -99,7 +166,7 @@ func (r *bucketRestore) endThrough(oldStore *config.Loaded, cluster, by string) 
 	return nil
 }
 
-func (r *bucketRestore) endThroughRecordedSource(by string) error {
+func (r *failover) endThroughRecordedSource(by string) error {
 	if err := r.recordedSource.End(r.cmd.Context(), by); err != nil {
 		return err
 	}
@@ -111,7 +178,7 @@ func (r *bucketRestore) endThroughRecordedSource(by string) error {
 }
 
 // warnOfNewOwner warns if the old object store, whose claims are owners, has another owner than the cluster that has just been ended.
-func (r *bucketRestore) warnOfNewOwner(owners []archive.Summary, ended string) {
+func (r *failover) warnOfNewOwner(owners []archive.Summary, ended string) {
 	if n := len(owners); n > 0 && !owners[n-1].Ended && owners[n-1].ClusterID != ended {
 		output.Warn(r.cmd, fmt.Sprintf("cluster %s owns the old object store now, and was NOT ended: the copy contains none of its data",
 			owners[n-1].ClusterID))

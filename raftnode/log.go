@@ -19,6 +19,8 @@ const (
 
 // Open returns these errors for a raft log that the node must not use.
 var (
+	// ErrLeaderBehind means that the leader's log contradicts entries that this node has committed.
+	ErrLeaderBehind = raftlog.ErrLeaderBehind
 	// ErrLogDamaged means that the log is corrupt, and the node must be rebuilt.
 	ErrLogDamaged = raftlog.ErrDamaged
 	// ErrLogLost means that the log is missing, or does not match the directory's state.

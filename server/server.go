@@ -172,7 +172,12 @@ func (s *Server) openNode() (err error) {
 func (s *Server) watchNode(ctx context.Context) {
 	select {
 	case <-s.node.Stopped():
-		s.fail(fmt.Errorf("the node has stopped: %w; run cpnode check on its data directory", s.node.Err()))
+		remedy := "run cpnode check on its data directory"
+		if errors.Is(s.node.Err(), raftnode.ErrLeaderBehind) {
+			remedy = "the other nodes may run on older copies of their disks: keep this data directory, stop all nodes, " +
+				"and run cpnode recover on this directory"
+		}
+		s.fail(fmt.Errorf("the node has stopped: %w; %s", s.node.Err(), remedy))
 	case <-ctx.Done():
 	}
 }

@@ -26,6 +26,9 @@ var (
 	ErrDamaged = errors.New("raft log is corrupt")
 	// ErrLost means that the log is missing, or does not match the state in the same directory.
 	ErrLost = errors.New("raft log is missing")
+	// ErrLeaderBehind means that the leader's log contradicts entries that this node has committed. Raft rules that out, unless a
+	// majority of the nodes has lost entries that it had confirmed.
+	ErrLeaderBehind = errors.New("the leader is missing entries that this node has committed")
 	// ErrLocked means that another process has the log open.
 	ErrLocked = errors.New("data directory is in use by another process")
 )
@@ -314,6 +317,8 @@ func (s *Store) IsMonotonic() bool { return true }
 // those are kept. They may be from another leader. To replace them, the current leader must match the term of the entry
 // before them, or it would send one snapshot after another. So GetLog returns a placeholder for that entry, until the
 // next append or term.
+//
+// A leader that tries to replace committed entries stops the node with ErrLeaderBehind, and nothing is deleted.
 func (s *Store) DeleteRange(first, last uint64) error {
 	defer s.observeCall("delete", time.Now())
 	snapshot, err := s.newestSnapshot()
@@ -327,6 +332,13 @@ func (s *Store) DeleteRange(first, last uint64) error {
 		}
 		return s.deleteNewest(first)
 	}
+	if s.replacesCommitted(first, last, snapshot) {
+		err := fmt.Errorf("%w: it would replace the entries from %d on, and %d is committed", ErrLeaderBehind, first, snapshot.Index)
+		if halt := s.halt.Load(); halt != nil {
+			(*halt)(err)
+		}
+		return err
+	}
 	if last > snapshot.Index {
 		s.placeholder.Store(&raft.Log{Index: snapshot.Index, Term: snapshot.Term, Type: raft.LogNoop})
 	}
@@ -334,6 +346,20 @@ func (s *Store) DeleteRange(first, last uint64) error {
 		return s.deleteOldestBefore(min(keep, last+1, snapshot.Index+1))
 	}
 	return s.deleteOldest(min(last, snapshot.Index))
+}
+
+// replacesCommitted reports whether a deletion that begins at or before the snapshot's index is the removal of a conflict with committed
+// entries. raft's other deletions begin at the oldest entry. A log that has the snapshot's last entry has only committed entries before it.
+// Any other log may be left over from before the snapshot was installed.
+func (s *Store) replacesCommitted(first, last uint64, snapshot *raft.SnapshotMeta) bool {
+	oldest, oldestErr := s.FirstIndex()
+	newest, newestErr := s.LastIndex()
+	isConflict := oldestErr == nil && newestErr == nil && first > oldest && last >= newest
+	if !isConflict || snapshot.Index > newest {
+		return false
+	}
+	var entry raft.Log
+	return s.GetLog(snapshot.Index, &entry) == nil && entry.Term == snapshot.Term
 }
 
 // keptByCompaction returns Options.KeepFrom if a deletion up to last is a compaction, and otherwise 0. One that reaches the end of the log

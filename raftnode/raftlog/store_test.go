@@ -15,14 +15,14 @@ import (
 // snapshotsAt is a snapshot store that holds one snapshot, or none at index 0.
 type snapshotsAt struct {
 	raft.SnapshotStore
-	index uint64
+	index, term uint64
 }
 
 func (s *snapshotsAt) List() ([]*raft.SnapshotMeta, error) {
 	if s.index == 0 {
 		return nil, nil
 	}
-	return []*raft.SnapshotMeta{{Index: s.index}}, nil
+	return []*raft.SnapshotMeta{{Index: s.index, Term: s.term}}, nil
 }
 
 // eachLogStore runs a test on both.
@@ -207,6 +207,27 @@ func testLogDeletesFromBothEnds(t *testing.T, kind string) {
 	first, last = bounds(t, s)
 	require.Equal(t, [2]uint64{0, 0}, [2]uint64{first, last})
 	require.NoError(t, s.DeleteRange(4001, 4799))
+}
+
+func TestCommittedEntriesAreNotReplaced(t *testing.T) {
+	eachLogStore(t, testCommittedEntriesAreNotReplaced)
+}
+
+func testCommittedEntriesAreNotReplaced(t *testing.T, kind string) {
+	s, snapshots := openTestLog(t, filepath.Join(t.TempDir(), "raft.db"), kind)
+	var halted error
+	s.HaltWith(func(err error) { halted = err })
+	require.NoError(t, s.StoreLogs(testEntries(1, 28, 2)))
+	snapshots.term = 2
+	for _, snapshots.index = range []uint64{18, 27, 28} {
+		require.ErrorIs(t, s.DeleteRange(18, 28), ErrLeaderBehind)
+		first, last := bounds(t, s)
+		require.Equal(t, [2]uint64{1, 28}, [2]uint64{first, last})
+	}
+	require.ErrorIs(t, halted, ErrLeaderBehind)
+
+	snapshots.term = 3 // an installed snapshot, beside which the entries may never have been committed
+	require.NoError(t, s.DeleteRange(18, 28))
 }
 
 func TestGaps(t *testing.T) {

@@ -276,5 +276,5 @@ func DescribeFork(ctx context.Context, objects objectstore.Store, clusterID stri
 	if err != nil || !c.Forked {
 		return "", err
 	}
-	return "two copies of this cluster's data directories have run, and the archive is missing the records of one copy", nil
+	return "two copies of this cluster's data directories have run: if both accepted records, the archive is missing some of them", nil
 }

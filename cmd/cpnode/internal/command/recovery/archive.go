@@ -68,7 +68,7 @@ func printOwners(p *output.Printer, owners []archive.Summary) {
 		p.Linef("  %s and %s, %s; floor %d, newest entry %d",
 			output.Counted(o.Bases, "base"), output.Counted(o.Segments, "segment"), output.Size(o.Bytes), o.Floor, o.Tail)
 		if o.Forked {
-			p.Line("  FORKED: two copies of the cluster's data directories have run, and the archive is missing the records of one copy")
+			p.Line("  FORKED: two copies of the cluster's data directories have run; if both accepted records, some are missing here")
 		}
 		for _, r := range o.Ranges {
 			p.Line("  restorable: " + r.String())

@@ -17,6 +17,7 @@ import (
 
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/server"
+	"github.com/cpnode/cpnode/store"
 )
 
 // mirrorByHand returns a directory with what a mirror would have written there. The source must be at rest.
@@ -214,4 +215,15 @@ func interruptEnd(t *testing.T) {
 	objects, flags := archivedCluster(t)
 	interruptAtQuestion(t, append([]string{"archive", "end"}, flags...)...)
 	require.NoFileExists(t, endMarker(objects, ownersOf(t, objects)[0].ClusterID))
+}
+
+func TestKafkaCommandsSayThatTheClusterHasEnded(t *testing.T) {
+	t.Parallel()
+	c := newClaimant(t)
+	c.commit("a")
+	typing(t, exitOK, "", "archive end --yes --object.store.url file://"+c.bucket())
+	c.while(func(s *server.Server, at string) {
+		require.Eventually(t, func() bool { return s.Node().Lineage().Archive == store.ArchiveEnded }, time.Minute, time.Millisecond)
+		runSteps(t, []step{{exitFailed, "record\n", "topic produce a" + at, "has ended, .* connect to the cluster that replaces it"}})
+	})
 }

@@ -285,10 +285,19 @@ func awaitBrokers(ctx context.Context, http *api.Client) ([]api.BrokerStatus, er
 			return brokers, err
 		}
 		if time.Now().After(deadline) {
-			return nil, errors.New("the cluster has no Kafka broker in service: start a node with --kafka.listen.addr " +
-				"(cpnode dev has none if another process has port 9092), or use --bootstrap-server")
+			return nil, explainNoBroker(ctx, http)
 		}
 	}
+}
+
+// explainNoBroker returns the error for a cluster without a broker in service. The user may not be permitted to read the status.
+func explainNoBroker(ctx context.Context, http *api.Client) error {
+	if status, err := http.ClusterStatus(ctx, &api.ClusterStatusRequest{}); err == nil && status.Archive.State == "ended" {
+		return fmt.Errorf("cluster %s has ended, and no longer serves Kafka clients: connect to the cluster that replaces it",
+			status.ClusterID)
+	}
+	return errors.New("the cluster has no Kafka broker in service: start a node with --kafka.listen.addr " +
+		"(cpnode dev has none if another process has port 9092), or use --bootstrap-server")
 }
 
 // Route is one listener, with its address on each broker.

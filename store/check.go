@@ -18,6 +18,8 @@ type Report struct {
 	LastClockMs  int64  `json:"last_clock_ms"`
 	Digest       string `json:"digest"` // recomputed
 	Totals       Totals `json:"totals"` // as stored
+	// Forked means that the cluster has found archived entries that are missing from its log (Lineage.Forked).
+	Forked bool `json:"forked,omitempty"`
 
 	// Problems describes the first maxProblems violations. MoreProblems counts the rest.
 	Problems     []string `json:"problems,omitempty"`

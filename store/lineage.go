@@ -111,6 +111,7 @@ func (c *checker) checkLineage() {
 	c.scan(bucketLineage, len(metaKey), func(key, payload []byte) error {
 		l, err := decodeLineage(key, payload)
 		c.leaderEpoch = l.LeaderEpoch
+		c.report.Forked = l.Forked()
 		if err == nil && l.Floor > c.meta.AppliedIndex {
 			c.problem("the archive's floor is %d, but the state is at index %d", l.Floor, c.meta.AppliedIndex)
 		}

@@ -258,6 +258,44 @@ func TestClaimOnAForkSaysThatItCannotHelp(t *testing.T) {
 	})
 }
 
+func TestRecoveryFromTheCurrentDiskAfterAnOlderCopyHasRun(t *testing.T) {
+	t.Parallel()
+	c, old, unaware := newClaimant(t), t.TempDir(), t.TempDir()
+	current, storeFlag := c.config.Node.DataDir, " --object.store.url file://"+c.bucket()
+	c.commit("a")
+	require.NoError(t, os.CopyFS(old, os.DirFS(current)))
+	require.NoError(t, os.CopyFS(unaware, os.DirFS(current)))
+	c.commit("b", "c")
+	growPastTheArchive := func(s *server.Server) {
+		for i := range byte(20) {
+			topics := []ops.CreateTopic{{TopicID: store.TopicID{1, i}, TopicName: "t" + string('a'+i), NumPartitions: 1}}
+			_, err := s.Plane().CreateTopics(t.Context(), &ops.CreateTopicsRequest{Topics: topics})
+			require.NoError(t, err)
+		}
+	}
+	c.config.Node.DataDir = old
+	c.while(func(s *server.Server, at string) {
+		runSteps(t, []step{{exitFailed, "", "worker run archiver" + at, "restored from a copy"}})
+		growPastTheArchive(s)
+	})
+	offline := &claimant{t, c.config} // this copy does not see the archive, and so records no fork
+	offline.config.Node.DataDir, offline.config.ObjectStore = unaware, objectstore.Config{Type: objectstore.TypeMemory}
+	offline.while(func(s *server.Server, _ string) { growPastTheArchive(s) })
+
+	runSteps(t, []step{
+		{exitOK, "", "recover --dry-run " + old + storeFlag, "entries that are missing from"},
+		{exitOK, "", "recover --dry-run " + unaware + storeFlag, "entries that are missing from"},
+		{exitOK, "", "recover --dry-run " + old + " " + current + storeFlag, "(?s)has every archived entry.*recover from " + current},
+		{exitOK, "", "archive status" + storeFlag, "FORKED"},
+		{exitOK, "", "recover --yes " + current + storeFlag, "has every archived entry"},
+	})
+	c.config.Node.DataDir = current
+	c.while(func(s *server.Server, _ string) {
+		require.NoError(t, s.WaitReady(t.Context()))
+		require.Equal(t, store.ArchiveOwned, s.Node().Lineage().Archive)
+	})
+}
+
 // id returns the cluster's id.
 func (c *claimant) id() (id string) {
 	c.while(func(s *server.Server, _ string) { id = s.Node().Status().ClusterID })

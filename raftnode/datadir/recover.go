@@ -33,6 +33,8 @@ type RecoverReport struct {
 	// Uncertain is how many entries after AppliedIndex may not have been committed. Recovery commits them. Entries that
 	// the lost nodes committed after LastIndex are lost, and their number cannot be determined from this directory.
 	Uncertain uint64 `json:"uncertain_entries"`
+	// Forked means that the cluster has found archived entries that are missing from this log, however long the log is.
+	Forked bool `json:"forked,omitempty"`
 	// Removed means that this node had been removed from the cluster, so it lacks everything committed since.
 	Removed    bool `json:"removed,omitempty"`
 	stateAhead bool // the state is ahead of the log, so the log is ignored
@@ -113,7 +115,7 @@ func examine(ctx context.Context, child store.Child, dir string, id *Identity) (
 	}
 	r := RecoverReport{
 		NodeID: id.NodeID, ClusterID: id.Cluster.String(), CurrentTerm: found.Log.CurrentTerm,
-		AppliedIndex: found.State.AppliedIndex, SnapshotIndex: found.SnapshotIndex, Removed: id.Removed,
+		AppliedIndex: found.State.AppliedIndex, SnapshotIndex: found.SnapshotIndex, Removed: id.Removed, Forked: found.State.Forked,
 	}
 	if err := found.Err(); err != nil {
 		return r, err
@@ -130,6 +132,25 @@ func examine(ctx context.Context, child store.Child, dir string, id *Identity) (
 		r.Uncertain = r.LastIndex - r.AppliedIndex
 	}
 	return r, err
+}
+
+// ReadEntry returns the Raft log entry of a stopped node at an index, or nil if the log does not have the entry.
+func ReadEntry(dir string, index uint64) (_ *raft.Log, err error) {
+	_, lock, err := lockStopped(dir)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { err = errors.Join(err, lock.Close()) }()
+	log, err := raftlog.Read(filepath.Join(dir, LogFile))
+	if err != nil {
+		return nil, err
+	}
+	defer func() { err = errors.Join(err, log.Close()) }()
+	var entry raft.Log
+	if err = log.GetLog(index, &entry); errors.Is(err, raft.ErrLogNotFound) {
+		return nil, nil
+	}
+	return &entry, err
 }
 
 // snapshotPosition returns the position of the newest sync record that matches the state, or the zero value if there is

@@ -133,7 +133,8 @@ var (
 		"After a drill, stop this cluster. If the other cluster's archive is newer (`cpnode archive status`), "+
 			"use `cpnode restore --from-bucket`. To replace the other cluster and discard its archive, run `cpnode archive claim`.")
 	ClusterRolledBack = define("cluster_rolled_back", degraded, "this cluster is read-only, because it is missing archived writes",
-		"To keep those writes, stop the nodes, empty their data directories, and run `cpnode restore --from-bucket`. "+
+		"If one node still has its current disk, stop the nodes, and run `cpnode recover` on that node. "+
+			"Otherwise stop the nodes, empty their data directories, and run `cpnode restore --from-bucket`. "+
 			"To discard those writes, stop the nodes and any other copy, and run `cpnode recover` and then `cpnode archive claim`.")
 	ClusterForked = define("cluster_forked", degraded, "no objects are deleted",
 		"Keep the copy that has your records, and stop the other copy permanently. Then run `cpnode archive claim`.")

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/hashicorp/raft"
 	"github.com/spf13/cobra"
 
 	"github.com/cpnode/cpnode/archive"
@@ -87,9 +88,10 @@ func (f *recoverFlags) run(cmd *cobra.Command, dirs []string) error {
 	}
 	objects, openErr := settings.OpenObjects(cmd)
 	if objects != nil {
-		defer objects.Close() //nolint:errcheck // only read
+		defer objects.Close() //nolint:errcheck // every change was confirmed
 	}
-	if err := compareWithArchive(cmd, Furthest(found), objects, openErr); err != nil {
+	side, err := compareWithArchive(cmd, Furthest(found), objects, openErr)
+	if err != nil {
 		return err
 	}
 	if f.dryRun {
@@ -105,6 +107,11 @@ func (f *recoverFlags) run(cmd *cobra.Command, dirs []string) error {
 		return errors.Join(explainRecover(dirs[0], err), nodefiles.HandOver(dirs[0]))
 	}
 	noteRaisedLevel(cmd, done.RaisedFrom)
+	if side == archive.ArchivedSide {
+		if err := archive.ResolveFork(cmd.Context(), objects, done.ClusterID); err != nil {
+			output.Warn(cmd, fmt.Sprintf("the new cluster is read-only until `%s archive claim`: %v", cli.Program, err))
+		}
+	}
 	if err := nodefiles.HandOver(dirs[0]); err != nil {
 		return err
 	}
@@ -115,26 +122,37 @@ func (f *recoverFlags) run(cmd *cobra.Command, dirs []string) error {
 
 // compareWithArchive warns if the archive is ahead of a directory. The recovered cluster decides by itself, so only a
 // store that the command line names must be available.
-func compareWithArchive(cmd *cobra.Command, r Candidate, objects objectstore.Store, openErr error) error {
+func compareWithArchive(cmd *cobra.Command, r Candidate, objects objectstore.Store, openErr error) (side archive.ForkSide, _ error) {
 	err := openErr
 	var ahead bool
 	var newest uint64
+	origin := store.RestoreOrigin{ClusterID: r.ClusterID, Term: r.LastTerm, Index: r.LastIndex}
 	if err == nil {
-		origin := store.RestoreOrigin{ClusterID: r.ClusterID, Term: r.LastTerm, Index: r.LastIndex}
 		ahead, newest, err = archive.Ahead(cmd.Context(), objects, origin)
+	}
+	if err == nil && ahead && !r.Forked { // a fork marker alone makes the archive count as ahead
+		entryAt := func(index uint64) (*raft.Log, error) { return datadir.ReadEntry(r.Dir, index) }
+		side, err = archive.SideOfFork(cmd.Context(), objects, origin, entryAt)
 	}
 	p := &output.Printer{Out: cmd.ErrOrStderr()}
 	switch {
 	case err != nil && namesObjectStore(cmd.Flags()):
-		return err
+		return side, err
 	case err != nil:
 		p.Line("note: an archive in the object store may be more up to date; --config or --object.store.* compares it")
+	case side == archive.ArchivedSide:
+		p.Linef("warning: another copy of this cluster's data directories has run. Stop that copy permanently: the recovery discards "+
+			"any records that only that copy has accepted. %s has every archived entry.", r.Dir)
+	case side == archive.UnknownSide:
+		p.Linef("warning: two copies of this cluster's data directories have run. %s reaches the archive's last index %d, but the "+
+			"entries can no longer be compared. A cluster recovered from this directory is read-only until `%s archive claim`.",
+			r.Dir, newest, cli.Program)
 	case ahead:
 		p.Linef("warning: the archive reaches index %d, and has committed entries that are missing from %s: `%s restore "+
 			"--from-bucket` keeps them. A cluster recovered from this directory is read-only until `%[3]s archive claim` "+
 			"discards them.", newest, r.Dir, cli.Program)
 	}
-	return nil
+	return side, nil
 }
 
 // Candidate is a directory and what it holds.
@@ -180,6 +198,9 @@ func PrintCandidates(p *output.Printer, found []Candidate) {
 		if r.Removed {
 			p.Linef("%s was removed from its cluster, which has continued without it", r.Dir)
 		}
+		if r.Forked {
+			p.Linef("%s is missing archived writes: prefer a node that still has its current disk", r.Dir)
+		}
 	}
 	best := Furthest(found)
 	switch {
@@ -196,8 +217,12 @@ func PrintCandidates(p *output.Printer, found []Candidate) {
 }
 
 // Furthest is the directory that an election would prefer: by last term, then by
-// last index.
+// last index. A directory that is known to be missing archived writes is the last choice,
+// because its log has grown without them.
 func Furthest(found []Candidate) Candidate {
+	if current := slices.DeleteFunc(slices.Clone(found), func(c Candidate) bool { return c.Forked }); len(current) > 0 {
+		found = current
+	}
 	return slices.MaxFunc(found, func(a, b Candidate) int {
 		return cmp.Or(cmp.Compare(a.LastTerm, b.LastTerm), cmp.Compare(a.LastIndex, b.LastIndex))
 	})

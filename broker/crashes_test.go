@@ -76,6 +76,7 @@ func startNodeBrokers(t *testing.T) (p *pool, first *blindPlane, crash func()) {
 	return p, planes[0], func() {
 		planes[0].isBlind.Store(true)
 		closePort()
+		synctest.Wait() // the connections close in goroutines of their own
 	}
 }
 
@@ -119,7 +120,7 @@ func TestRunningBrokerThatIsFencedKeepsAcceptingRecords(t *testing.T) {
 func TestLibrdkafkaGetsNewLeadersBeforeItLosesACrashedBroker(t *testing.T) {
 	simtime.Run(t, func(t *testing.T) {
 		p, _, crash := startNodeBrokers(t)
-		time.Sleep(time.Second)
+		time.Sleep(1300 * time.Millisecond) // between two heartbeats, at which the broker would register again
 		crash()
 		request := &kmsg.MetadataRequest{Version: 12, Topics: []kmsg.MetadataRequestTopic{{Topic: new("t0")}}}
 		response := dialWith(t, p.direct[1], "librdkafka").ask(request).(*kmsg.MetadataResponse)

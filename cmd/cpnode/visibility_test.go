@@ -288,7 +288,7 @@ func (c *sharedCluster) checkTopicDeniedToAnOperator() {
 		"describe-topic": `{"topic_name": "bank.loans"}`,
 		"describe-table": `{"name": "bank_loans"}`,
 		"get-log-info":   `{"requests":[{"topic_id":"` + hidden.TopicID.String() + `","partition":0}]}`,
-		"get-offsets":    `{"group_id": "shop.orders"}`,
+		"get-offsets":    `{"groups": [{"group_id": "shop.orders", "partitions": []}]}`,
 	} {
 		status, response := c.request("operator", http.MethodPost, "/v1/"+operation, body)
 		require.Equal(c, http.StatusForbidden, status, "%s: %s", operation, response)

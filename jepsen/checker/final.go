@@ -61,14 +61,14 @@ func (p *parsed) checkHeld(v *Verdict) {
 
 // checkHoles checks that the batches cover the log from its start to its end, once.
 func (l *log) checkHoles(v *Verdict, node string, h *held) {
-	next := h.start
+	next := l.skipOffsetGaps(h.start)
 	for i, b := range h.batches {
 		// Only the first may begin before: a cut leaves it whole.
 		if b.BaseOffset != next && (i > 0 || b.BaseOffset > next || b.LastOffset < next) {
 			v.fail(CheckHoles, []int{h.line}, "%s on node %s: offset %d is missing or there twice; the next batch is %s at %d to %d",
 				l.name, node, next, b.ObjectKey, b.BaseOffset, b.LastOffset)
 		}
-		next = b.LastOffset + 1
+		next = l.skipOffsetGaps(b.LastOffset + 1)
 	}
 	if next != h.end {
 		v.fail(CheckHoles, []int{h.line}, "%s on node %s: the batches end at %d, the high watermark is %d", l.name, node, next, h.end)
@@ -83,7 +83,7 @@ func (l *log) checkAcknowledged(v *Verdict, node string, h *held) {
 	}
 	for _, c := range l.commits {
 		a := c.acknowledged()
-		if a == nil {
+		if a == nil || c.isOffsetGap {
 			continue
 		}
 		base := a.answer.AssignedBaseOffset

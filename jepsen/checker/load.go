@@ -41,6 +41,7 @@ type commit struct {
 	id            string
 	keys          []string // of the objects that it was sent in
 	records, size int64
+	isOffsetGap   bool
 	attempts      []attempt
 	sightings     []sighting
 }
@@ -143,6 +144,8 @@ func (p *parsed) add(line int, r *history.Record, v *Verdict) error {
 		return p.addInfo(line, r, v)
 	case "list-offsets":
 		return p.addOffsets(line, r, v)
+	case history.OffsetGap:
+		return p.addOffsetGap(line, r)
 	}
 	return fmt.Errorf("operation %q is not known to the checker", r.Op)
 }

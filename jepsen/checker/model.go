@@ -135,7 +135,9 @@ func (s state) bytes() (sum int64) {
 func (s state) finds(f *found) bool {
 	var expected []*appended // the last one first
 	for b := s.tail; b != nil && b.last >= max(f.from, s.start); b = b.before {
-		expected = append(expected, b)
+		if !b.commit.isOffsetGap {
+			expected = append(expected, b)
+		}
 	}
 	count := len(expected)
 	if f.limit > 0 {

@@ -82,6 +82,18 @@ const (
 // batch that it has just been told of. Its request is a found batch.
 const ReadObject = "read-object"
 
+// OffsetGap is the effect of a recovery on one partition. Its request is empty, and its response is a Gap.
+const OffsetGap = "offset-gap"
+
+// Gap is the offsets that a recovery has skipped, and the size of the row that covers them.
+type Gap struct {
+	TopicID   store.TopicID `json:"topic_id"`
+	Partition int32         `json:"partition"`
+	From      int64         `json:"from"`
+	To        int64         `json:"to"`
+	ByteSize  int64         `json:"byte_size"`
+}
+
 // BrokerObjects is which objects of the Kafka port's brokers a node's state refers to at the end. It
 // asks nothing; its answer is Objects.
 const BrokerObjects = "broker-objects"

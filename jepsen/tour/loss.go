@@ -76,7 +76,9 @@ func (t *tour) awaitStranded(ctx context.Context, survivor *localcluster.Node) {
 func (t *tour) goOnWith(ctx context.Context, survivor *localcluster.Node, peers string) {
 	must.Do(survivor.Stop())
 	t.verb(ctx, "recover", survivor.Dir, "--dry-run")
+	invoked := t.recorder.Now()
 	t.verb(ctx, "recover", survivor.Dir, "--peers", peers, "--yes")
+	t.recordOffsetGaps(survivor, invoked)
 	must.Do(survivor.Start())
 }
 

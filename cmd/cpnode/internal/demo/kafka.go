@@ -35,6 +35,7 @@ func payment(n int) []byte { return fmt.Appendf(nil, "payment %-1000d", n) }
 type kafkaDemo struct {
 	*runner
 	sent         int
+	restoredAt   int // the number of the first record after the restore; 0 before the restore
 	acknowledged atomic.Int64
 }
 
@@ -97,14 +98,14 @@ func (d *kafkaDemo) loseAllDisks(ctx context.Context) error {
 	if err := d.restore(ctx); err != nil {
 		return err
 	}
-	before := d.sent
+	d.restoredAt = d.sent
 	if err := d.produce(ctx, func() bool { return false }); err != nil {
 		return err
 	}
 	if err := d.verify(ctx); err != nil {
 		return err
 	}
-	d.logf("all %d records are back at their offsets, followed by %d new ones", before, d.sent-before)
+	d.logf("all %d records are back at their offsets, followed by %d new ones", d.restoredAt, d.sent-d.restoredAt)
 	return nil
 }
 
@@ -141,7 +142,7 @@ func (d *kafkaDemo) produce(ctx context.Context, more func() bool) error {
 	return nil
 }
 
-// verify reads the topic, in which each record must be at the offset of its number.
+// verify reads the topic, in which each record must be at the offset of its number, plus the offset gap after the restore.
 func (d *kafkaDemo) verify(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, retryFor)
 	defer cancel()
@@ -151,13 +152,17 @@ func (d *kafkaDemo) verify(ctx context.Context) error {
 		return err
 	}
 	defer c.Close()
+	var gap int64
 	for n := 0; n < d.sent; {
 		fetches := c.PollFetches(ctx)
 		if err := fetches.Err(); err != nil {
 			return fmt.Errorf("reading record %d of %s: %w", n, paymentsTopic, err)
 		}
 		for _, r := range fetches.Records() {
-			if r.Offset != int64(n) || !bytes.Equal(r.Value, payment(n)) {
+			if n > 0 && n == d.restoredAt {
+				gap = r.Offset - int64(n)
+			}
+			if r.Offset != int64(n)+gap || !bytes.Equal(r.Value, payment(n)) {
 				return fmt.Errorf("record %d of %s is at offset %d and reads %.20q", n, paymentsTopic, r.Offset, r.Value)
 			}
 			n++

@@ -4,6 +4,7 @@ import (
 	"context"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -217,6 +218,7 @@ func TestEndTxnOnANewConnectionReadsTheNumber(t *testing.T) {
 	simtime.Run(t, func(t *testing.T) {
 		b, p := startTransactor(t, firstProtocol)
 		p.write(0)
+		synctest.Wait() // the broker reads the transaction in the background
 		before := b.planeCalls(t)["describe-transactions OK"]
 		require.NoError(t, b.beside(t, b.embedded, objectstore.NewMemory(nil), 0).errorOf(p.endRequest(true)))
 		require.Equal(t, before+1, b.planeCalls(t)["describe-transactions OK"])

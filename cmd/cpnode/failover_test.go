@@ -221,8 +221,8 @@ func TestKafkaCommandsSayThatTheClusterHasEnded(t *testing.T) {
 	t.Parallel()
 	c := newClaimant(t)
 	c.commit("a")
-	typing(t, exitOK, "", "archive end --yes --object.store.url file://"+c.bucket())
 	c.while(func(s *server.Server, at string) {
+		typing(t, exitOK, "", "archive end --yes --object.store.url file://"+c.bucket())
 		require.Eventually(t, func() bool { return s.Node().Lineage().Archive == store.ArchiveEnded }, time.Minute, time.Millisecond)
 		runSteps(t, []step{{exitFailed, "record\n", "topic produce a" + at, "has ended, .* connect to the cluster that replaces it"}})
 	})

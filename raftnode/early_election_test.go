@@ -141,7 +141,7 @@ func forEachSize(t *testing.T, test func(t *testing.T, c *crashCluster)) {
 }
 
 func TestCrashedLeaderIsReplacedEarly(t *testing.T) {
-	forEachSize(t, func(t *testing.T, c *crashCluster) {
+	forEachSize(t, func(_ *testing.T, c *crashCluster) {
 		leader, followers := c.leader(), c.followers()
 		term := c.nodes[leader].raft.CurrentTerm()
 		c.crash(leader)
@@ -151,7 +151,7 @@ func TestCrashedLeaderIsReplacedEarly(t *testing.T) {
 
 // The followers' probes arrive only after the restart, so no follower sees a refusal.
 func TestRestartedLeaderIsReplacedEarly(t *testing.T) {
-	forEachSize(t, func(t *testing.T, c *crashCluster) {
+	forEachSize(t, func(_ *testing.T, c *crashCluster) {
 		leader, followers := c.leader(), c.followers()
 		term := c.nodes[leader].raft.CurrentTerm()
 		for _, f := range followers {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"io"
-	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
@@ -23,19 +22,6 @@ import (
 	"github.com/cpnode/cpnode/server"
 	"github.com/cpnode/cpnode/test/framework/testbed"
 )
-
-// captureLog sends a node's log to a file, and returns a function that reads the file.
-func captureLog(t *testbed.Bed, c *server.Config) func() string {
-	file, err := os.Create(filepath.Join(t.TempDir(), "node.log"))
-	require.NoError(t, err)
-	t.Cleanup(func() { require.NoError(t, file.Close()) })
-	c.Logger = slog.New(slog.NewTextHandler(file, nil))
-	return func() string {
-		text, err := os.ReadFile(file.Name())
-		require.NoError(t, err)
-		return string(text)
-	}
-}
 
 func TestAutomaticRestore(t *testing.T) {
 	if testing.Short() {

@@ -34,7 +34,7 @@ func (s failoverScenario) onCluster(ctx context.Context, r *run, runTrials func(
 	bed := &failoverBed{scenario: s}
 	bed.route(nil)
 	if s.onKafka() {
-		return r.onKafka(ctx, func(ctx context.Context, p *peer) error {
+		return r.onKafka(ctx, func(_ context.Context, p *peer) error {
 			if err := bed.connect(p); err != nil {
 				return err
 			}

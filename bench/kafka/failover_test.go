@@ -25,7 +25,7 @@ func TestPauseIsTheLongestGapOfAnyPartition(t *testing.T) {
 	type events = map[time.Duration]string
 	for name, c := range map[string]struct {
 		events events
-		wantMs time.Duration
+		wantMs int64
 	}{
 		"the gap begins before the fault": {events{4900: "done 0 0", 4901: "done 1 0", 6900: "done 0 1", 6901: "done 1 1"}, 2000},
 		"a gap before the fault does not count": {
@@ -36,7 +36,7 @@ func TestPauseIsTheLongestGapOfAnyPartition(t *testing.T) {
 		"failures and repetitions are no progress": {
 			events{5000: "done 0 0", 5001: "done 1 0", 6000: "done 0 0", 6001: "done 1 1", 6100: "failed 0 1 refused"}, 2000},
 	} {
-		require.Equal(t, c.wantMs*time.Millisecond, historyOf(classicRole, c.events).observe(faultAt, end).pause, name)
+		require.Equal(t, time.Duration(c.wantMs)*time.Millisecond, historyOf(classicRole, c.events).observe(faultAt, end).pause, name)
 	}
 }
 

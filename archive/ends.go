@@ -22,6 +22,8 @@ type EndFinder struct {
 	// Notice is called with a message for the operator if an archive cannot be read, or has the holds of later backups.
 	Notice func(string)
 
+	mirrorSource objectstore.Store // nil unless Objects is a copy whose source can be read
+
 	ownCluster  string // the new cluster, whose claim has no archive yet
 	isAtTailOf  string // the cluster whose newest archived state is the restored state, if any
 	restoredAt  uint64 // the index of the restored state
@@ -49,6 +51,11 @@ func (f EndFinder) Find(ctx context.Context, state *store.Store, workDir string,
 	if err := f.addOwners(ctx, workDir, ends); err != nil {
 		return err
 	}
+	if f.mirrorSource != nil {
+		if err := f.addMirrorSource(ctx, workDir, ends); err != nil {
+			return err
+		}
+	}
 	return state.View(func(tx *store.ReadTx) error {
 		later, err := ends.LaterHolds(tx, time.Now().UnixMilli())
 		if len(later) > 0 {
@@ -56,6 +63,22 @@ func (f EndFinder) Find(ctx context.Context, state *store.Store, workDir string,
 		}
 		return err
 	})
+}
+
+// sourceReplayTimeout bounds the replay at a mirror's source, which may be the bucket that is failing.
+const sourceReplayTimeout = time.Minute
+
+// addMirrorSource adds the end offsets that the mirror had not copied yet. The holds at the source concern only that bucket.
+func (f EndFinder) addMirrorSource(ctx context.Context, workDir string, ends *datadir.KnownEnds) error {
+	bounded, cancel := context.WithTimeout(ctx, sourceReplayTimeout)
+	defer cancel()
+	holds := ends.Holds
+	f.Objects, f.isAtTailOf = f.mirrorSource, ""
+	if f.addOwners(bounded, workDir, ends) != nil && ctx.Err() == nil {
+		f.Notice("warning: the offset gaps are estimated without the source's archive, which could not be read within a minute")
+	}
+	ends.Holds = holds
+	return ctx.Err()
 }
 
 // addOwners adds the end offsets from the archives of all owners from f.formerClaim on. addOwners fails only if ctx is done.

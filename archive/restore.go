@@ -26,6 +26,9 @@ type RestoreOptions struct {
 	ReadOnly bool
 	// ExtraOffsets enlarges the offset gap of every partition.
 	ExtraOffsets int64
+	// MirrorSource, if set, is called after the claim. It returns the store from which a mirror has copied the prefix, or nil. The offset
+	// gaps then also cover what the mirror had not copied yet.
+	MirrorSource func() objectstore.Store
 	// Notice, if set, is called before Confirm with messages for the operator, such as what happens to the holds that were created
 	// after the selected state.
 	Notice func(string)
@@ -132,6 +135,9 @@ func (r *restorer) findEnds(state *store.Store, workDir string, ends *datadir.Kn
 	finder := EndFinder{Objects: r.Objects, Notice: func(text string) { r.notify("%s", text) }, ownCluster: r.cluster}
 	if r.ToIndex == 0 && r.ToTime.IsZero() {
 		finder.isAtTailOf = r.point.ClusterID
+	}
+	if r.MirrorSource != nil {
+		finder.mirrorSource = r.MirrorSource()
 	}
 	return finder.Find(r.ctx, state, workDir, ends)
 }

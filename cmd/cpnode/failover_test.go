@@ -149,6 +149,27 @@ func failOver(t *testing.T, copied, endSource string) (result struct {
 	return result
 }
 
+func TestFailoverKeepsAPartitionThatOnlyTheSourceKnows(t *testing.T) {
+	t.Parallel()
+	old := newClaimant(t)
+	old.commit("a")
+	copied := mirrorByHand(t, old.bucket())
+	old.while(func(_ *server.Server, at string) {
+		typing(t, exitOK, "", "topic alter a --partitions 2 --yes"+at)
+		typing(t, exitOK, "", "worker run archiver"+at)
+	})
+	restored := newClaimant(t)
+	restored.config.ObjectStore.Directory, restored.config.ObjectStore.Prefix = copied, ""
+	typing(t, exitOK, "", "restore --from-bucket --yes --force --node-id a --object.store.url file://"+copied+
+		" --data-dir "+restored.config.Node.DataDir)
+	restored.while(func(s *server.Server, _ string) {
+		topic, err := s.Plane().DescribeTopic(t.Context(), &ops.DescribeTopicRequest{TopicName: "a"})
+		require.NoError(t, err)
+		require.Len(t, topic.Logs, 2)
+		require.GreaterOrEqual(t, topic.Logs[1].HighWatermark, int64(store.MinOffsetGap))
+	})
+}
+
 func TestFailoverEndsTheOldClusterAtOnce(t *testing.T) {
 	t.Parallel()
 	old := newClaimant(t)

@@ -55,6 +55,7 @@ func (f *restoreFlags) runFromBucket(cmd *cobra.Command) error {
 	defer r.close()
 	options := archive.RestoreOptions{Source: source, ReadOnly: f.readOnly, Notice: r.say, Confirm: r.confirm}
 	options.ExtraOffsets = int64(*f.extraOffsets)
+	options.MirrorSource = r.readableSource
 	options.BeforeClaim = r.checkOwnerStopped
 	options.OnTables = func(all []store.Table) { r.tables = all }
 	var completeIndex uint64
@@ -106,7 +107,7 @@ func (f *restoreFlags) announceTakeover(cmd *cobra.Command, owners []archive.Sum
 	}
 	fmt.Fprintln(cmd.ErrOrStderr(), output.Printable(describeCopy(copied)))
 	if !f.readOnly {
-		fmt.Fprintln(cmd.ErrOrStderr(), "The restore stops the mirror permanently.")
+		fmt.Fprintln(cmd.ErrOrStderr(), "A takeover stops the mirror permanently.")
 	}
 	return "Take over the copy with this state? The old cluster ends if its bucket can be reached, and the writes that it " +
 		"acknowledged after this state are lost."

@@ -46,6 +46,14 @@ func (r *failover) close() {
 	}
 }
 
+// readableSource returns the source that the copy records, or nil if that source was not opened or has failed.
+func (r *failover) readableSource() objectstore.Store {
+	if r.recordedSource == nil {
+		return nil
+	}
+	return r.recordedSource.Objects
+}
+
 // checkMirroredCluster returns a *liveness.RunningError if the mirrored cluster responds at the Raft addresses nodes, or through the source
 // that the copy records. checkMirroredCluster also opens that source, and does nothing else with --force.
 func (r *failover) checkMirroredCluster(nodes []string) (err error) {

@@ -120,6 +120,7 @@ func TestFailoverEndsTheOldClusterLater(t *testing.T) {
 	said := typing(t, exitOK, "", withoutForce(restoreLine(t, copied)))
 	require.NoError(t, os.Rename(old.bucket()+"-unreachable", old.bucket()))
 	require.Contains(t, said, "the old cluster "+id+" was NOT ended")
+	require.Contains(t, said, "the offset gaps are estimated from the copy")
 	runSteps(t, []step{
 		{exitOK, "", "archive status" + atCopy, `(?s)^claim 1: .*replaced here.*claim 2: .*\(owner\)`},
 		{exitFailed, "", "archive end --yes" + atCopy, "may be the cluster that you have failed over to"},
@@ -128,6 +129,11 @@ func TestFailoverEndsTheOldClusterLater(t *testing.T) {
 			"^replayed .*\n.*The previous cluster ends"},
 	})
 	require.NoFileExists(t, endMarker(copied, ownersOf(t, copied)[1].ClusterID))
+	again := t.TempDir()
+	require.NoError(t, os.CopyFS(again, os.DirFS(copied)))
+	require.NoError(t, os.Rename(old.bucket(), old.bucket()+"-unreachable"))
+	typing(t, exitOK, "", withoutForce(restoreLine(t, again))+" --extra-offsets 4000000") // as the warning advises
+	require.NoError(t, os.Rename(old.bucket()+"-unreachable", old.bucket()))
 
 	advice := regexp.MustCompile(`archive end --cluster ` + id + `.*`).FindString(said)
 	old.requireEnds("has the marker of cpnode archive end", func() {
@@ -153,21 +159,26 @@ func TestFailoverKeepsAPartitionThatOnlyTheSourceKnows(t *testing.T) {
 	t.Parallel()
 	old := newClaimant(t)
 	old.commit("a")
-	copied := mirrorByHand(t, old.bucket())
+	copies := map[string]string{
+		" --force":                             mirrorByHand(t, old.bucket()),
+		" --end-source file://" + old.bucket(): mirrorByHand(t, old.bucket()),
+	}
 	old.while(func(_ *server.Server, at string) {
 		typing(t, exitOK, "", "topic alter a --partitions 2 --yes"+at)
 		typing(t, exitOK, "", "worker run archiver"+at)
 	})
-	restored := newClaimant(t)
-	restored.config.ObjectStore.Directory, restored.config.ObjectStore.Prefix = copied, ""
-	typing(t, exitOK, "", "restore --from-bucket --yes --force --node-id a --object.store.url file://"+copied+
-		" --data-dir "+restored.config.Node.DataDir)
-	restored.while(func(s *server.Server, _ string) {
-		topic, err := s.Plane().DescribeTopic(t.Context(), &ops.DescribeTopicRequest{TopicName: "a"})
-		require.NoError(t, err)
-		require.Len(t, topic.Logs, 2)
-		require.GreaterOrEqual(t, topic.Logs[1].HighWatermark, int64(store.MinOffsetGap))
-	})
+	for flags, copied := range copies {
+		restored := newClaimant(t)
+		restored.config.ObjectStore.Directory, restored.config.ObjectStore.Prefix = copied, ""
+		line := "restore --from-bucket --yes --node-id a --object.store.url file://" + copied + " --data-dir " + restored.config.Node.DataDir
+		require.NotContains(t, typing(t, exitOK, "", line+flags), "estimated", flags)
+		restored.while(func(s *server.Server, _ string) {
+			topic, err := s.Plane().DescribeTopic(t.Context(), &ops.DescribeTopicRequest{TopicName: "a"})
+			require.NoError(t, err)
+			require.Len(t, topic.Logs, 2, flags)
+			require.GreaterOrEqual(t, topic.Logs[1].HighWatermark, int64(store.MinOffsetGap), flags)
+		})
+	}
 }
 
 func TestFailoverEndsTheOldClusterAtOnce(t *testing.T) {

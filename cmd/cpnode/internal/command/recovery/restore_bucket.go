@@ -55,7 +55,7 @@ func (f *restoreFlags) runFromBucket(cmd *cobra.Command) error {
 	defer r.close()
 	options := archive.RestoreOptions{Source: source, ReadOnly: f.readOnly, Notice: r.say, Confirm: r.confirm}
 	options.ExtraOffsets = int64(*f.extraOffsets)
-	options.MirrorSource = r.readableSource
+	options.MirrorSource = func() objectstore.Store { return r.readableSource(oldStore) }
 	options.BeforeClaim = r.checkOwnerStopped
 	options.OnTables = func(all []store.Table) { r.tables = all }
 	var completeIndex uint64

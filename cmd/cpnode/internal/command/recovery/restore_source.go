@@ -3,6 +3,7 @@ package recovery
 import (
 	"context"
 	"fmt"
+	"io"
 	"strings"
 	"time"
 
@@ -38,20 +39,43 @@ type failover struct {
 
 	mirrored       *archive.Summary // the newest cluster that a mirror has copied here; nil unless the state is from a copy
 	recordedSource *liveness.Source // the source that the copy records; nil with --end-source
+	namedSource    io.Closer        // the store of --end-source, once readableSource has opened it
 }
 
 func (r *failover) close() {
 	if r.recordedSource != nil {
 		r.recordedSource.Close()
 	}
+	if r.namedSource != nil {
+		_ = r.namedSource.Close() // it was only read
+	}
 }
 
-// readableSource returns the source that the copy records, or nil if that source was not opened or has failed.
-func (r *failover) readableSource() objectstore.Store {
-	if r.recordedSource == nil {
+// readableSource returns the store from which the mirror has copied: oldStore if it is set, and otherwise the source that the copy records.
+// The result is nil if the prefix is no copy, or if the source does not have the mirrored cluster's archive.
+func (r *failover) readableSource(oldStore *config.Loaded) objectstore.Store {
+	if r.mirrored == nil || r.readOnly {
 		return nil
 	}
-	return r.recordedSource.Objects
+	ctx, cancel := context.WithTimeout(r.cmd.Context(), liveness.SourceTimeout)
+	defer cancel()
+	var source objectstore.Store
+	if oldStore == nil {
+		source = r.recordedSource.Objects
+	} else if opened, err := settings.OpenLoadedStore(ctx, oldStore); opened != nil {
+		r.namedSource = opened
+		if err == nil {
+			source = opened
+		}
+	}
+	if source != nil {
+		if owners, err := archive.Inspect(ctx, source); err == nil && claimOf(owners, r.mirrored.ClusterID) != nil {
+			return source
+		}
+	}
+	output.Warn(r.cmd, "the source's archive cannot be read, so the offset gaps are estimated from the copy: if a partition got "+
+		"a million more records than its earlier rate suggests, restore again with --extra-offsets before you start the node")
+	return nil
 }
 
 // checkMirroredCluster returns a *liveness.RunningError if the mirrored cluster responds at the Raft addresses nodes, or through the source

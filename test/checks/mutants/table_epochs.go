@@ -14,7 +14,7 @@ var epochMutations = []mutation.Row{
 	{"claim: a gap that is too short is accepted", "archive/ownership.go",
 		"return t.succeedArchives(ctx)", "return nil", test("./archive", "TestClaimIsRejectedIfTheArchiveIsBeyondTheGap")},
 	{"restore: a backup file drops the holds of later backups", "archive/ends.go",
-		"ends.Holds = holds", "_ = holds", test("./archive", "TestTakeoverFromAFileKeepsLaterHolds")},
+		"if holdsErr == nil {", "if false {", test("./archive", "TestTakeoverFromAFileKeepsLaterHolds")},
 	{"restore: a later partition restarts at offset 0", "raftnode/datadir/gap_partitions.go",
 		"ops.CreateEmptyLog(tx, key, &topic)", "ops.Supported(tx.Meta().FeatureLevel)",
 		test("./server", "TestPartitionThatWasAddedLaterHasAGap")},

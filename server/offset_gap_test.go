@@ -222,7 +222,9 @@ func TestGapOutlastsRetentionAndHasNoTimestamp(t *testing.T) {
 		n := startRestorableNode(t, "retention.ms=3600000")
 		to := n.point()
 		checkpoint := n.write("a=lost", "b=lost")
+		n.config.Node.ClockSettle = 0 // retention would otherwise wait for minutes
 		n.restore(to)
+		time.Sleep(time.Minute)
 		n.run("retention-enforcer")
 		require.Zero(t, n.describe().Logs[0].LogStartOffset)
 		byTime := func() (first, newest int64) {

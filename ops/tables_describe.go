@@ -100,6 +100,8 @@ type DescribeTableResponse struct {
 
 	DeleteRetentionMs int64 `json:"delete_retention_ms,omitzero" doc:"Only for an upsert table with gap_compacted: the topic's config."`
 	CreatedAt         int64 `json:"created_at,omitzero" doc:"Only for an upsert table before its first commit: Unix ms of its creation."`
+
+	OneColumnPerField bool `json:"one_column_per_field,omitzero" doc:"From feature level 13: no commit may add a second column for a field."`
 }
 
 // TablePartition is a table's position in one partition.
@@ -165,6 +167,7 @@ func (r *DescribeTableRequest) Query(tx *store.ReadTx, _ Limits) (any, error) {
 		return response, err
 	}
 	response.Error = None
+	response.OneColumnPerField = rulesOf(tx).keepsOneColumnPerField()
 	response.TableInfo, err = tableInfo(tx, id, &t)
 	if err != nil || response.State == TableDetached || t.PurgeAt != 0 {
 		return response, err

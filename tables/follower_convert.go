@@ -109,8 +109,12 @@ func (f *follower) tryRound(ctx context.Context, v *view) (join *numberJoin, _ e
 
 // conversion returns the convert.Job that writes files for the table's next version.
 func (f *follower) conversion(t *ops.DescribeTableResponse) *convert.Job {
+	schema := f.table.Schema()
+	if t.OneColumnPerField {
+		schema = schema.WithOneColumnPerField()
+	}
 	return &convert.Job{
-		Plane: f.Plane, Dial: f.Dial, Registry: f.registry(), Cores: f.cores, Table: t, Folder: f.folder, Schema: f.table.Schema(),
+		Plane: f.Plane, Dial: f.Dial, Registry: f.registry(), Cores: f.cores, Table: t, Folder: f.folder, Schema: schema,
 		Base: f.table, MaxKeys: convert.MaxKeys, Origin: iceberg.NewOrigin(t.Version+1, f.now(), f.ClusterID()),
 	}
 }

@@ -58,6 +58,9 @@ type Schema struct {
 	// KeyTopic is the topic's name at the time the table was created. KeyTopic is set only for a table created at feature level 12 or
 	// later. Such a table does not decode a key with a schema that is registered only for other topics.
 	KeyTopic string
+	// OneColumnPerField selects the rules of feature level 13. Values are converted to their column's type, spellings share a column, and
+	// a field gets a second column only if its column must widen. The flag follows the cluster's level, so the metadata does not store it.
+	OneColumnPerField bool
 }
 
 // New returns the schema of a table without rows.
@@ -81,6 +84,13 @@ func (s *Schema) ForTopic(name string) *Schema {
 	named := *s
 	named.KeyTopic = name
 	return &named
+}
+
+// WithOneColumnPerField returns a copy of the schema that follows the rules of feature level 13.
+func (s *Schema) WithOneColumnPerField() *Schema {
+	strict := *s
+	strict.OneColumnPerField = true
+	return &strict
 }
 
 // empty gives s the built-in columns and no others.

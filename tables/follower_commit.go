@@ -28,6 +28,7 @@ func (f *follower) commitOn(
 		change.Offsets = offsetsAfter(t, r)
 		// Only a restore or a recovery raises the lineage's leader epoch above 0.
 		change.IsClusterRestored = f.Lineage().LeaderEpoch > 0
+		change.NeedsPortablePath = t.OneColumnPerField
 		prepared, err := f.folder.Prepare(ctx, base, change)
 		if err != nil {
 			return err

@@ -136,6 +136,7 @@ func (f *follower) rules(t *ops.DescribeTableResponse) *maintain.Rules {
 	now := f.now()
 	rules := &maintain.Rules{Now: now, FileBytes: f.fileBytes, ExpireBefore: now.Add(-f.SnapshotRetention), Damaged: f.upkeep.damaged}
 	rules.RedoBelow = f.table.RedoBelow
+	rules.IsMetadataStale = f.isMetadataStale(t)
 	if retentionMs := topicconfig.TableRetentionMs.Of(t.Config); retentionMs >= 0 && f.mayRun(droppingDays) {
 		rules.FirstDay = iceberg.DayOf(max(now.UnixMilli()-retentionMs, 0))
 	}

@@ -50,6 +50,8 @@ type Change struct {
 	MinRowID int64
 	// IsClusterRestored means that the cluster has been restored at some time.
 	IsClusterRestored bool
+	// NeedsPortablePath selects the names of feature level 13 for the metadata file, which release 0.8.0 cannot parse after a restore.
+	NeedsPortablePath bool
 }
 
 // Prepare writes the manifests, the manifest list and the metadata file of the table's next version. The version only becomes current when
@@ -64,7 +66,7 @@ func (f *Folder) Prepare(ctx context.Context, base *Table, c *Change) (*Table, e
 	if c.Schema.IsLegacy() {
 		suffix = metadataSuffix
 	}
-	next := &Table{Metadata: f.nextMetadata(base, c), Path: c.Origin.metadataPath(base.Path, suffix), Manifests: live(c.Kept)}
+	next := &Table{Metadata: f.nextMetadata(base, c), Path: c.metadataPath(base.Path, suffix), Manifests: live(c.Kept)}
 	files := map[string][]byte{}
 	for n, m := range c.newManifests(next.Current()) {
 		if len(m.entries) == 0 {

@@ -20,10 +20,10 @@ package iceberg
 import (
 	"bytes"
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"io"
+	"math/rand/v2"
 	"path"
 	"strconv"
 	"strings"
@@ -171,7 +171,7 @@ type Origin struct {
 
 // NewOrigin returns the origin of an attempt to commit a version.
 func NewOrigin(version int64, now time.Time, clusterID string) Origin {
-	return Origin{version, now, clusterID, strings.ToLower(rand.Text()[:10])}
+	return Origin{version, now, clusterID, fmt.Sprintf("%010x", rand.Int64N(1<<40))}
 }
 
 func (o Origin) String() string {
@@ -181,6 +181,7 @@ func (o Origin) String() string {
 // OriginOf parses the origin from a file's name. ok is false for a file that cpnode did not write.
 func OriginOf(file string) (o Origin, ok bool) {
 	name, _, _ := strings.Cut(path.Base(file), ".")
+	name, _, _ = strings.Cut(name, ancestorInfix)
 	parts := strings.Split(name, "-")
 	if len(parts) != 4 {
 		return o, false

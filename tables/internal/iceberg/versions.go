@@ -3,6 +3,7 @@ package iceberg
 import (
 	"context"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -17,23 +18,37 @@ const (
 	metadataSuffix = ".metadata.json"
 	// compressedSuffix is the suffix by which query engines recognize a compressed metadata file.
 	compressedSuffix = ".gz" + metadataSuffix
-	inheritedInfix   = ".after-"
+	// ancestorInfix precedes each such version in a name, and level12Infix does so in a name from below feature level 13.
+	ancestorInfix = "--"
+	level12Infix  = ".after-"
 	// maxInherited limits the restores recorded in a path, to keep the path within the state's limit of 256 bytes.
 	maxInherited = 4
 )
 
-// metadataPath returns the path of a commit's metadata file. basePath is the metadata file of the version that the commit is based on.
+// portablePath matches the metadata files that Trino loads through a metastore such as Glue. Iceberg prescribes a version and a UUID, and
+// Trino rejects a name unless only hexadecimal digits and hyphens follow the version.
+var portablePath = regexp.MustCompile(`^metadata/\d+-[-0-9a-f]+(\.gz)?\.metadata\.json$`)
+
+// HasPortablePath reports whether all engines accept the name of the table's metadata file.
+func (t *Table) HasPortablePath() bool { return portablePath.MatchString(t.Path) }
+
+// metadataPath returns the path of the change's metadata file. basePath is the metadata file of the version that the change is based on.
 // After a cluster restore, the name also lists the last version that the table inherited from each earlier cluster.
-func (o Origin) metadataPath(basePath, suffix string) string {
+func (c *Change) metadataPath(basePath, suffix string) string {
 	inherited := inheritedBy(basePath)
-	if base, ok := OriginOf(basePath); ok && base.ClusterID != o.ClusterID {
+	if base, ok := OriginOf(basePath); ok && base.ClusterID != c.Origin.ClusterID {
 		inherited = slices.Insert(inherited, 0, base.shortened())
 	}
-	names := []string{o.String()}
+	name := c.Origin.String()
 	for _, last := range inherited[:min(len(inherited), maxInherited)] {
-		names = append(names, last.String())
+		if c.NeedsPortablePath {
+			// The nonces of earlier releases are not hexadecimal.
+			name += fmt.Sprintf("%s%d-%s-%x", ancestorInfix, last.Version, last.ClusterID, last.nonce)
+		} else {
+			name += level12Infix + last.String()
+		}
 	}
-	return "metadata/" + strings.Join(names, inheritedInfix) + suffix
+	return "metadata/" + name + suffix
 }
 
 // shortened returns an abbreviated origin, which is just enough to distinguish the versions of one table.
@@ -43,8 +58,14 @@ func (o Origin) shortened() Origin {
 
 // inheritedBy returns the last version of each earlier cluster that a metadata file builds on, newest first.
 func inheritedBy(path string) (inherited []Origin) {
-	for _, name := range strings.Split(path, inheritedInfix)[1:] {
+	for _, name := range strings.Split(path, level12Infix)[1:] {
 		if origin, ok := OriginOf(name); ok {
+			inherited = append(inherited, origin)
+		}
+	}
+	for _, name := range strings.Split(path, ancestorInfix)[1:] {
+		origin := Origin{Time: time.UnixMilli(0)}
+		if _, err := fmt.Sscanf(strings.ReplaceAll(name, "-", " "), "%d %s %x", &origin.Version, &origin.ClusterID, &origin.nonce); err == nil {
 			inherited = append(inherited, origin)
 		}
 	}

@@ -50,6 +50,8 @@ type Rules struct {
 	// RedoBelow is the sequence number below which files are waiting for a rewrite or an erasure. Such files must not be merged, because
 	// the merged file would get a newer sequence number and be skipped by the task.
 	RedoBelow int64
+	// IsMetadataStale means that the table needs a new metadata file, even if no other file changes.
+	IsMetadataStale bool
 }
 
 func (r *Rules) today() iceberg.Day { return iceberg.DayOf(r.Now.UnixMilli()) }
@@ -65,7 +67,7 @@ func (r *Rules) mustRewrite(folder *iceberg.Folder, m *iceberg.Manifest) bool {
 // snapshots. The old snapshots of an idle table would otherwise keep removed files from being deleted.
 func (r *Rules) needsCommit(folder *iceberg.Folder, t *iceberg.Table) bool {
 	hasExpired := len(t.Snapshots) > 1 && t.Current().TimestampMs < r.ExpireBefore.UnixMilli()
-	return t.Repaired != nil || t.Location != folder.URL || hasExpired
+	return r.IsMetadataStale || t.Repaired != nil || t.Location != folder.URL || hasExpired
 }
 
 // IsDue reports whether a pass might change a table, without reading any file. A day can become finished without a commit, so a past day in

@@ -386,7 +386,7 @@ func TestARestoredTableSkipsTheRowIDsOfItsLostCommits(t *testing.T) {
 	l.append(l.rules.Now)
 	restored := l.table
 	l.append(l.rules.Now)
-	lostID := l.rowIDs()[1]
+	lostID, lostNumber := l.rowIDs()[1], l.table.Current().SequenceNumber
 	l.table = restored
 	origin := iceberg.NewOrigin(2, l.rules.Now, "restored")
 	l.commit(&iceberg.Change{
@@ -395,6 +395,7 @@ func TestARestoredTableSkipsTheRowIDsOfItsLostCommits(t *testing.T) {
 	})
 	require.Zero(t, l.rowIDs()[0])
 	require.Greater(t, l.rowIDs()[1], lostID)
+	require.Greater(t, l.table.Current().SequenceNumber, lostNumber)
 
 	l.table = iceberg.NewTable("id", iceberg.V3, columns.New())
 	l.commit(&iceberg.Change{Origin: l.origin(), Operation: iceberg.Append, Schema: l.table.Schema(), IsClusterRestored: true})

@@ -46,11 +46,11 @@ func valueOf(optional *int64) int64 {
 	return *optional
 }
 
-// beginLineage gives a new snapshot an empty range of row ids.
+// beginLineage gives a new snapshot an empty range of row ids, and a sequence number that the table has never used.
 //
-// The range normally begins at the base version's next row id. After a rewind or a restore, however, query engines may have seen versions
-// later than the base. The later versions assigned ids too, and their metadata may be lost. The range then begins at an id derived from the
-// clock. Such an id grows by 2^20 per millisecond, which is faster than any table assigns ids.
+// Both normally continue from the base version. After a rewind or a restore, however, query engines may have seen versions later than the
+// base. The later versions assigned numbers too, and their metadata may be lost. Both are then derived from the clock: the sequence number
+// grows by one per millisecond and the row id by 2^20, which is faster than any table assigns them.
 func (s *Snapshot) beginLineage(base *Table, c *Change) {
 	const idBitsPerMs, maxMs = 20, 1 << 42 // maxMs leaves half of all ids available, whatever the clock shows
 	first := max(base.NextRowID(), c.MinRowID)
@@ -60,10 +60,9 @@ func (s *Snapshot) beginLineage(base *Table, c *Change) {
 		isRestored = origin.ClusterID != c.Origin.ClusterID
 	}
 	if c.Rewinds || isRestored {
-		first = max(first, min(c.Origin.Time.UnixMilli(), maxMs)<<idBitsPerMs)
-	}
-	if c.Rewinds { // a commit adds at most one snapshot, so no abandoned snapshot has this number
-		s.SequenceNumber = max(s.SequenceNumber, c.Origin.Version)
+		ms := min(c.Origin.Time.UnixMilli(), maxMs)
+		first = max(first, ms<<idBitsPerMs)
+		s.SequenceNumber = max(s.SequenceNumber, ms)
 	}
 	s.FirstRowID = &first
 	s.AddedRows = new(int64(0))

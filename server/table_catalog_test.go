@@ -201,13 +201,19 @@ func TestATableSaysWhenNoBrokerConverts(t *testing.T) {
 func TestTheCatalogLeavesOutTheHistoryOnRequest(t *testing.T) {
 	testbed.Run(t, func(t *testbed.Bed) {
 		n := startTableNode(t, nil)
+		n.commit()
 		n.commit("one", "two")
-		snapshots := func(query string) int {
+		load := func(query string) (loaded struct{ Metadata map[string]any }) {
 			_, body := t.Get(testbed.URL(n.Server) + "/iceberg/v1/namespaces/kafka/tables/orders?snapshots=" + query)
-			return strings.Count(body, `"manifest-list"`)
+			require.NoError(t, json.Unmarshal([]byte(body), &loaded))
+			return loaded
 		}
-		require.Greater(t, snapshots("all"), 1)
-		require.Equal(t, 1, snapshots("refs"))
+		want := load("all").Metadata
+		snapshots := want["snapshots"].([]any)
+		require.Greater(t, len(snapshots), 1)
+		require.Greater(t, len(want["schemas"].([]any)), 1)
+		want["snapshots"] = snapshots[len(snapshots)-1:]
+		require.Equal(t, want, load("refs").Metadata, "time travel needs the log and the schemas")
 	})
 }
 

@@ -82,9 +82,10 @@ func (c *Catalog) loadTable(r *http.Request, caller *access.Identity) (any, erro
 		Kind: access.AuditRead, Action: loadAction, Resource: fmt.Sprintf("TABLE %q, %s %q", t.Name, ops.ResourceTopic, t.TopicName),
 		Details: fmt.Sprintf("table %s, version %d", t.TableID, t.Version), Outcome: access.AuditOK, Routine: true,
 	})
-	if r.URL.Query().Get("snapshots") == "refs" { // a table has only the main branch
-		metadata = metadata.WithoutHistory()
+	encode := metadata.Encode
+	if r.URL.Query().Get("snapshots") == "refs" {
+		encode = metadata.EncodeRefs
 	}
-	content, err := metadata.Encode()
+	content, err := encode()
 	return &loadedTable{t.Location + "/" + t.Metadata, content, map[string]string{}}, err
 }

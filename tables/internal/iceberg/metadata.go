@@ -264,6 +264,14 @@ func decompress(content []byte) ([]byte, error) {
 	return io.ReadAll(io.LimitReader(r, maxFileBytes))
 }
 
+// EncodeRefs is Encode for a client that asks only for the snapshots of branches and tags. Such a client loads the other snapshots when a
+// query needs them, but nothing else again, so their schemas and the snapshot log must stay.
+func (m *Metadata) EncodeRefs() ([]byte, error) {
+	members := m.members()
+	members["snapshots"] = []*Snapshot{m.Current()} // a table has only the main branch
+	return json.Marshal(members)
+}
+
 // WithoutHistory returns the metadata with only the current snapshot.
 func (m *Metadata) WithoutHistory() *Metadata { return m.withNewestSnapshots(1) }
 

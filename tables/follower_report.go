@@ -41,7 +41,6 @@ func (f *follower) report(ctx context.Context, v *view) {
 // the error. After a success, the field still reports a failed rewrite or erasure, or an upsert table that was written as append-only
 // (checkMode).
 func (f *follower) reportOutcome(ctx context.Context, t *ops.DescribeTableResponse, err error) {
-	own := "broker " + f.Broker + ": "
 	switch {
 	case err == nil:
 		f.failed = 0
@@ -52,15 +51,18 @@ func (f *follower) reportOutcome(ctx context.Context, t *ops.DescribeTableRespon
 		f.failed++
 		f.failures.Inc()
 		f.lines.Say("convert", func() { f.logger.Warn("cannot load a table or append to it", "error", err) })
-		// Brokers that fail for the same reason must not keep overwriting each other's message.
-		isReportedByAnother := t.Problem != "" && !strings.HasPrefix(t.Problem, own)
-		if f.failed < 2 || isReportedByAnother {
+		if f.failed < 2 {
 			return
 		}
 	}
 	var problem string
 	if err != nil {
-		problem = strings.ToValidUTF8(fmt.Sprintf("%s%.480s", own, err), "")
+		reason := strings.ToValidUTF8(fmt.Sprintf(": %.480s", err), "")
+		// Brokers that fail for the same reason must not keep overwriting each other's message.
+		if strings.HasSuffix(t.Problem, reason) {
+			return
+		}
+		problem = "broker " + f.Broker + reason
 	}
 	if problem != t.Problem {
 		_, _ = f.Plane.ReportTable(ctx, &ops.ReportTableRequest{TableID: f.id, Text: problem}) // on failure, the next step retries

@@ -345,6 +345,27 @@ func TestARebuiltFileIsNoLongerDamage(t *testing.T) {
 	})
 }
 
+func TestNoSnapshotKeepsReferringToALostManifestList(t *testing.T) {
+	for name, laterRows := range map[string][]string{"current": nil, "earlier": {"three"}} {
+		t.Run(name, func(t *testing.T) {
+			testbed.Run(t, func(t *testbed.Bed) {
+				n := startTableNode(t, nil)
+				damaged := n.commit("one", "two")
+				before := n.commit(laterRows...)
+				list := strings.TrimSuffix(damaged.Metadata, ".gz.metadata.json") + ".list.avro"
+				require.NoError(t, n.folderOf(before).Delete(t.Context(), []string{list})[0])
+				n.findDamage()
+				after := n.await(func(t *ops.DescribeTableResponse) bool { return t.Metadata != before.Metadata && t.Damage == "" })
+				table := &store.Table{Folder: after.Folder, Metadata: after.Metadata}
+				isIntact, err := tables.EachSizedFile(t.Context(), n.store.Objects, table, 0, func(string, int64) bool { return true })
+				require.NoError(t, err)
+				require.True(t, isIntact)
+				require.Len(t, n.rows(), 2+len(laterRows))
+			})
+		})
+	}
+}
+
 func TestATableMovesWithItsFolder(t *testing.T) {
 	testbed.Run(t, func(t *testbed.Bed) {
 		var c server.Config

@@ -40,14 +40,18 @@ func withDamage(text string, d *iceberg.Damage) string {
 	return strings.TrimSpace(text + "\n" + describeDamage([]*iceberg.Damage{d}))
 }
 
-// withoutDamage removes a file from the value of a Damage field.
-func withoutDamage(text string, d *iceberg.Damage) string {
-	lines := slices.DeleteFunc(strings.Split(text, "\n"), func(line string) bool { return strings.HasPrefix(line, d.Path) })
+// withoutFile removes a file from the value of a Damage field.
+func withoutFile(text, path string) string {
+	lines := slices.DeleteFunc(strings.Split(text, "\n"), func(line string) bool { return strings.HasPrefix(line, path+" ") })
 	return strings.Join(lines, "\n")
 }
 
-// check compares the current snapshot of a table with the table's directory, and returns the missing or corrupt files. For a data file,
-// check compares only the size, unless t.Damage already lists the file. Such a file is downloaded and verified.
+// anySize stands for the size of a manifest list, which is not recorded.
+const anySize = -1
+
+// check compares a table's current snapshot, and the manifest lists of the earlier snapshots, with the table's directory. The result lists
+// the missing or corrupt files. For a data file, check compares only the size, unless t.Damage already lists the file. Such a file is
+// downloaded and verified.
 func check(ctx context.Context, folder *iceberg.Folder, t *ops.TableInfo) (damaged []*iceberg.Damage, _ error) {
 	if t.Metadata == "" {
 		return nil, nil
@@ -74,6 +78,9 @@ func check(ctx context.Context, folder *iceberg.Folder, t *ops.TableInfo) (damag
 		damaged = append(damaged, table.Repaired)
 	}
 	sizes := map[string]int64{}
+	for i := range table.Snapshots[:len(table.Snapshots)-1] {
+		sizes[folder.ListPath(&table.Snapshots[i])] = anySize
+	}
 	for i := range table.Manifests {
 		entries, err := folder.ReadManifest(ctx, &table.Manifests[i])
 		if err := collect(err); err != nil {
@@ -95,7 +102,7 @@ func checkDataFiles(ctx context.Context, folder *iceberg.Folder, sizes map[strin
 		size, isLive := sizes[o.Key]
 		delete(sizes, o.Key)
 		switch {
-		case isLive && size != o.Size:
+		case isLive && size != o.Size && size != anySize:
 			failure = collect(&iceberg.Damage{Path: o.Key, Err: fmt.Errorf("it has %d bytes instead of %d", o.Size, size)})
 		case isLive && strings.Contains(named, o.Key):
 			failure = collect(verify(ctx, folder, o))

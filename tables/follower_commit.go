@@ -29,6 +29,7 @@ func (f *follower) commitOn(
 		// Only a restore or a recovery raises the lineage's leader epoch above 0.
 		change.IsClusterRestored = f.Lineage().LeaderEpoch > 0
 		change.NeedsPortablePath = t.OneColumnPerField
+		change.ExpireThrough = max(change.ExpireThrough, f.lastUnreadableSnapshot(t, base))
 		prepared, err := f.folder.Prepare(ctx, base, change)
 		if err != nil {
 			return err

@@ -9,7 +9,6 @@ import (
 
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/tables/internal/convert"
-	"github.com/cpnode/cpnode/tables/internal/iceberg"
 	"github.com/cpnode/cpnode/worker"
 )
 
@@ -107,14 +106,4 @@ func describeSplits(all []string) string {
 		lines = append(lines, fmt.Sprintf("%d more fields are split", len(all)-maxListed))
 	}
 	return strings.Join(lines, "\n")
-}
-
-// reportRepair removes a file from the table's Damage field, after a commit has replaced that file. base.Repaired is a lost metadata file
-// or manifest list that was rebuilt in memory when base was loaded.
-func (f *follower) reportRepair(ctx context.Context, t *ops.DescribeTableResponse, base *iceberg.Table) {
-	if base.Repaired == nil {
-		return
-	}
-	report := &ops.ReportTableRequest{TableID: f.id, IsDamage: true, Text: withoutDamage(t.Damage, base.Repaired)}
-	_, _ = f.Plane.ReportTable(ctx, report) // the leader's next check also removes the file
 }

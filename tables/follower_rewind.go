@@ -131,9 +131,11 @@ func beforeAll(versions iceberg.Versions, damaged []*iceberg.Damage) iceberg.Ver
 	return versions
 }
 
-// checkVersion returns the missing or corrupt files of the table version whose metadata file is at path.
+// checkVersion returns the missing or corrupt files of the table version whose metadata file is at path. The manifest lists of the
+// version's earlier snapshots are omitted, because a rewind expires those snapshots.
 func (f *follower) checkVersion(ctx context.Context, t *ops.DescribeTableResponse, path string) ([]*iceberg.Damage, error) {
-	return check(ctx, f.folder, &ops.TableInfo{Location: f.folder.URL, Metadata: path, Damage: t.Damage})
+	damaged, err := check(ctx, f.folder, &ops.TableInfo{Location: f.folder.URL, Metadata: path, Damage: t.Damage})
+	return slices.DeleteFunc(damaged, func(d *iceberg.Damage) bool { return iceberg.IsEarlierList(d.Path, path) }), err
 }
 
 // newestIntact returns the newest of the versions that has no missing or corrupt file. The error is errErased if the version predates an

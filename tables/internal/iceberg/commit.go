@@ -139,7 +139,8 @@ func (f *Folder) nextMetadata(base *Table, c *Change) *Metadata {
 	for _, s := range slices.Backward(base.Snapshots) {
 		isExpired := s.SequenceNumber <= c.ExpireThrough || s.TimestampMs < c.ExpireBefore.UnixMilli()
 		exceedsLimits := kept == maxSnapshots || s.SchemaID < oldestSchema
-		mustExpire := isExpired || exceedsLimits || hasMoved
+		hasLostList := base.Repaired != nil && base.Repaired.Path == f.ListPath(&s)
+		mustExpire := isExpired || exceedsLimits || hasMoved || hasLostList
 		if mustExpire {
 			break
 		}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/cpnode/cpnode/tables/internal/columns"
 )
@@ -50,4 +51,10 @@ func (f *Folder) RemovedBy(ctx context.Context, parent, s *Snapshot) (removed []
 		return nil, &Damage{f.ListPath(s), errors.New("it does not list the files that its snapshot has removed")}
 	}
 	return removed, nil
+}
+
+// IsEarlierList reports whether path is the manifest list of an earlier commit than that of a metadata file.
+func IsEarlierList(path, metadataPath string) bool {
+	origin, _ := OriginOf(metadataPath)
+	return strings.HasSuffix(path, listSuffix) && path != origin.listPath()
 }

@@ -1,8 +1,10 @@
 package glue
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -70,26 +72,45 @@ func (t *icebergType) hiveType() string {
 }
 
 // columnsOf returns the columns of the current schema in a table's metadata. isComplete reports whether all columns fit within Glue's
-// limits.
-func columnsOf(metadata []byte) (columns []Column, isComplete bool, _ error) {
+// limits. old holds the entry's columns so far, whose comments and parameters users may have edited.
+func columnsOf(metadata []byte, old []Column) (columns []Column, isComplete bool, _ error) {
 	fields, err := currentFields(metadata)
 	if err != nil {
 		return nil, false, err
 	}
+	oldByName := map[string]Column{} // a column that widens keeps its name, but not its id
+	for _, c := range old {
+		oldByName[c.Name] = c
+	}
+	var minimal []Column
 	for _, f := range fields {
-		c := Column{
-			Name: f.Name, Type: f.Type.hiveType(), Comment: truncate(f.Doc, maxCommentBytes),
-			Parameters: map[string]string{
-				"iceberg.field.id": strconv.Itoa(f.ID), "iceberg.field.optional": strconv.FormatBool(!f.Required),
-				"iceberg.field.current": "true",
-			},
-		}
-		if len(c.Name) <= maxNameBytes && len(c.Type) <= maxTypeBytes {
-			columns = append(columns, c)
+		full, essential := f.columns(oldByName[f.Name])
+		if len(full.Name) <= maxNameBytes && len(full.Type) <= maxTypeBytes {
+			columns = append(columns, full)
+			minimal = append(minimal, essential)
 		}
 	}
-	columns = fitRequest(columns)
+	if countFitting(columns) < len(columns) {
+		columns = slices.Clip(minimal[:countFitting(minimal)])
+	}
 	return columns, len(columns) == len(fields), nil
+}
+
+// columns returns the field's column, and a shorter form without the comment and the parameters that cpnode adds. Both keep what users have
+// entered in old, the field's column so far.
+func (f *icebergField) columns(old Column) (full, minimal Column) {
+	const ownPrefix = "iceberg.field."
+	doc := truncate(f.Doc, maxCommentBytes)
+	minimal = Column{Name: f.Name, Type: f.Type.hiveType(), Parameters: maps.Clone(old.Parameters)}
+	maps.DeleteFunc(minimal.Parameters, func(key, _ string) bool { return strings.HasPrefix(key, ownPrefix) })
+	if old.Comment != doc {
+		minimal.Comment = old.Comment
+	}
+	full = Column{Name: f.Name, Type: minimal.Type, Comment: cmp.Or(minimal.Comment, doc), Parameters: map[string]string{
+		ownPrefix + "id": strconv.Itoa(f.ID), ownPrefix + "optional": strconv.FormatBool(!f.Required), ownPrefix + "current": "true",
+	}}
+	maps.Copy(full.Parameters, minimal.Parameters)
+	return full, minimal
 }
 
 // currentFields returns the top-level fields of the current schema in an Iceberg metadata file.
@@ -110,17 +131,6 @@ func currentFields(metadata []byte) ([]icebergField, error) {
 		}
 	}
 	return nil, errors.New("the metadata file has no current schema")
-}
-
-// fitRequest keeps the columns within maxColumnsBytes. Comments and parameters are dropped first, and then the last columns.
-func fitRequest(columns []Column) []Column {
-	if countFitting(columns) == len(columns) {
-		return columns
-	}
-	for i, c := range columns {
-		columns[i] = Column{Name: c.Name, Type: c.Type}
-	}
-	return slices.Clip(columns[:countFitting(columns)])
 }
 
 // countFitting returns how many leading columns fit within maxColumnsBytes.

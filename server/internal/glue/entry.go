@@ -86,13 +86,14 @@ func (e *Entry) stamp() (stamp, bool) {
 func (e *Entry) wasMoved() bool { return e.Pointer() != e.Parameters[writtenParameter] }
 
 // newEntry returns the entry that replaces old, which may be nil. Because an update replaces the whole entry, the result keeps the
-// description, the owner and the parameters that users have set. The caller sets the columns.
+// description, the owner and the parameters that users have set. The caller updates the columns.
 func newEntry(old *Entry, t *table, s stamp) *Entry {
 	e := &Entry{Name: t.Name, Location: t.Location, Parameters: map[string]string{}}
 	if old != nil {
 		e.VersionID = old.VersionID
 		e.Description = old.Description
 		e.Owner = old.Owner
+		e.Columns = old.Columns
 		maps.Copy(e.Parameters, old.Parameters)
 		maps.DeleteFunc(e.Parameters, func(key, _ string) bool { return strings.HasPrefix(key, ownPrefix) })
 	}

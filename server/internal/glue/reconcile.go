@@ -248,7 +248,7 @@ func (r *reconciler) addColumns(ctx context.Context, next *Entry) error {
 	metadata, err := r.ReadMetadata(ctx, &ops.TableInfo{Folder: t.Folder, Location: t.Location, Metadata: t.Metadata})
 	isComplete := false
 	if err == nil {
-		next.Columns, isComplete, err = columnsOf(metadata)
+		next.Columns, isComplete, err = columnsOf(metadata, next.Columns)
 	}
 	switch {
 	case err != nil && r.entry == nil:

@@ -1,9 +1,12 @@
 package cluster
 
 import (
+	"context"
 	"maps"
 	"slices"
 	"time"
+
+	"github.com/cpnode/cpnode/internal/base/wake"
 )
 
 // Membership identifies a set of brokers in service, as one broker has seen them.
@@ -75,8 +78,26 @@ func (r *Registry) Membership() Membership { return *r.membership.Load() }
 // peerKeyGracePeriod is how long a broker that has left can still forward its clients' requests, while it drains.
 const peerKeyGracePeriod = time.Minute
 
-// HasPeerKey reports whether the key belongs to a broker that is in service, or has just left.
-func (r *Registry) HasPeerKey(key string) bool {
+// peerKeyWait bounds the wait for an unknown key. This broker may not have seen the other broker's registration yet, and a rejection would
+// make the other broker treat this one as unreachable for a second.
+const peerKeyWait = 500 * time.Millisecond
+
+// AwaitPeerKey reports whether the key belongs to a broker that is in service, has just left, or appears within peerKeyWait.
+func (r *Registry) AwaitPeerKey(ctx context.Context, key string) bool {
+	ctx, cancel := context.WithTimeout(ctx, peerKeyWait)
+	defer cancel()
+	for {
+		changed := r.brokersChanged.Next()
+		if r.hasPeerKey(key) {
+			return true
+		}
+		if wake.Wait(ctx, changed) != nil {
+			return false
+		}
+	}
+}
+
+func (r *Registry) hasPeerKey(key string) bool {
 	left, known := r.Membership().peerKeys[key]
 	return known && (left.IsZero() || time.Since(left) < peerKeyGracePeriod)
 }

@@ -21,8 +21,8 @@ import (
 // trusting is a cluster in which every broker is in service.
 type trusting struct{}
 
-func (trusting) Alive(int32, int64) bool { return true }
-func (trusting) HasPeerKey(string) bool  { return true }
+func (trusting) Alive(int32, int64) bool                   { return true }
+func (trusting) AwaitPeerKey(context.Context, string) bool { return true }
 
 // paths has the same failure for every broker.
 type paths struct{ failure error }

@@ -14,8 +14,8 @@ import (
 type Brokers interface {
 	// Alive reports whether a broker is in service with that epoch.
 	Alive(id int32, epoch int64) bool
-	// HasPeerKey reports whether a public key is that of a known broker.
-	HasPeerKey(public string) bool
+	// AwaitPeerKey reports whether a public key is that of a known broker, after a short wait if it is not.
+	AwaitPeerKey(ctx context.Context, public string) bool
 }
 
 // Paths knows which brokers cannot be reached. Package lifeline implements it.
@@ -44,7 +44,8 @@ func NewNetwork(key *peerlink.Key, brokers Brokers, paths Paths) *Network {
 // client whom the other broker names. The caller closes socket after an error.
 func (n *Network) Accept(ctx context.Context, socket net.Conn) (net.Conn, *Client, error) {
 	client := &Client{}
-	secured, err := n.key.Accept(ctx, socket, n.brokers.HasPeerKey, client)
+	trusts := func(public string) bool { return n.brokers.AwaitPeerKey(ctx, public) }
+	secured, err := n.key.Accept(ctx, socket, trusts, client)
 	if err != nil {
 		return nil, nil, err
 	}

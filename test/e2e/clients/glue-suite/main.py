@@ -10,7 +10,7 @@ from typing import Any
 import boto3
 
 from cluster import DATABASE, ENDPOINT, Cluster, Node, cpnode, store_config, wait_for
-from readers import PyIceberg, Reader, Row, Spark
+from readers import PyIceberg, Reader, Row, Spark, Trino
 
 # The topics, with the configs of their tables.
 TOPICS = {"events": [], "people": ["table.mode=upsert"], "people_v3": ["table.mode=upsert", "table.format.version=3"]}
@@ -26,10 +26,16 @@ class Suite:
         self.cluster = self.original
         self.glue = boto3.client("glue", endpoint_url=ENDPOINT)
         self.pyiceberg = PyIceberg()
-        self.readers: list[Reader] = [self.pyiceberg] if os.environ.get("NO_SPARK") else [self.pyiceberg, Spark(home, work)]
+        self.readers: list[Reader] = [self.pyiceberg, Trino(work)]
+        if not os.environ.get("NO_SPARK"):
+            self.readers.append(Spark(home, work))
         self.names = {topic: topic for topic in TOPICS}
         self.records: list[Row] = []  # which each topic has got, without those that were erased
         self.sent = 0
+
+    def pairs(self) -> list[tuple[Reader, str]]:
+        """Returns each reader with each topic that it can read. Trino 476 rejects deletion vectors."""
+        return [(reader, topic) for reader in self.readers for topic in TOPICS if not (isinstance(reader, Trino) and topic == "people_v3")]
 
     def expected(self, topic: str, records: list[Row]) -> list[Row]:
         return sorted(records if topic == "events" else dict(records).items())
@@ -45,9 +51,9 @@ class Suite:
     def compare_now(self) -> None:
         for reader in self.readers:
             assert reader.tables() == sorted(self.names.values()), (reader, reader.tables())
-            for topic, name in self.names.items():
-                rows = reader.rows(name)
-                assert rows == self.expected(topic, self.records), (reader, name, rows)
+        for reader, topic in self.pairs():
+            rows = reader.rows(self.names[topic])
+            assert rows == self.expected(topic, self.records), (reader, topic, rows)
 
     def compare(self) -> None:
         for topic in TOPICS:
@@ -73,7 +79,7 @@ class Suite:
 
     def read_during_commits(self) -> None:
         """Each read must show a prefix of the topic, and no shorter one than the read before."""
-        seen = {(reader, topic): 0 for reader in self.readers for topic in TOPICS}
+        seen = dict.fromkeys(self.pairs(), 0)
         first = len(self.records)
 
         def keep_producing() -> None:
@@ -110,7 +116,7 @@ class Suite:
         """The rows must be gone as soon as the command returns."""
         for topic in TOPICS:
             self.cluster.run("table", "erase", topic, "--key", "3", "--yes")
-            for reader in self.readers:
+            for reader in [reader for reader, readable in self.pairs() if readable == topic]:
                 assert all(key != 3 for key, _ in reader.rows(self.names[topic])), (reader, topic)
         self.records = [record for record in self.records if record[0] != 3]
         self.compare_now()
@@ -166,8 +172,7 @@ class Suite:
     def bring_back_old_cluster(self) -> None:
         writers = self.writers()
         self.original.start()
-        self.original.run("topic", "produce", "people", "-K", "=", stdin='1={"id": 1, "note": "stale"}\n')
-        wait_for("the old cluster yields", lambda: "from a later state" in self.original.run("table", "describe", "people", check=False))
+        wait_for("the old cluster ends", lambda: all("this cluster has ended" in node.log.read_text() for node in self.original.nodes))
         assert self.writers() == writers
         self.compare_now()
         self.original.kill()

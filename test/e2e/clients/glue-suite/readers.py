@@ -5,6 +5,7 @@ from typing import Any, Protocol
 
 from pyiceberg.catalog.glue import GlueCatalog
 from pyspark.sql import SparkSession
+from trino_server import TrinoServer, s3_properties
 
 from cluster import DATABASE, ENDPOINT
 
@@ -60,3 +61,19 @@ class Spark:
 
     def columns(self, table: str) -> list[str]:
         return self.session.table(f"glue.{DATABASE}.{table}").columns
+
+
+class Trino:
+    def __init__(self, work: Path) -> None:
+        glue = {"iceberg.catalog.type": "glue", "hive.metastore.glue.endpoint-url": ENDPOINT, "hive.metastore.glue.region": "us-east-1",
+                "hive.metastore.glue.aws-access-key": "testing", "hive.metastore.glue.aws-secret-key": "testing"}
+        self.server = TrinoServer(work, {"glue": glue | s3_properties(ENDPOINT, "us-east-1", "testing", "testing")})
+
+    def tables(self) -> list[str]:
+        return sorted(row["Table"] for row in self.server.sql(f"SHOW TABLES FROM glue.{DATABASE}"))
+
+    def rows(self, table: str) -> list[Row]:
+        return sorted((row["id"], row["note"]) for row in self.server.sql(f"SELECT id, note FROM glue.{DATABASE}.{table}"))
+
+    def columns(self, table: str) -> list[str]:
+        return [row["Column"] for row in self.server.sql(f"DESCRIBE glue.{DATABASE}.{table}")]

@@ -87,18 +87,18 @@ func (e *Embedded) authorizeTopics(ctx context.Context, identity *access.Identit
 func (e *Embedded) authorizeTable(
 	ctx context.Context, identity *access.Identity, op *operation, operation access.Operation, table *ops.DescribeTableRequest,
 ) error {
-	topic := cmp.Or(table.TopicName, table.Name)
+	info := &ops.TableInfo{TopicName: cmp.Or(table.TopicName, table.Name)}
 	request := op.name
 	_, err := e.node.View(ctx, raftnode.ReadOptions{Level: raftnode.Stale}, func(tx *store.ReadTx) error {
-		_, t, exists, err := table.Find(tx)
+		id, t, exists, err := table.Find(tx)
 		if exists {
 			request = fmt.Sprintf("%s %q", op.name, t.Name)
+			info = &ops.TableInfo{TableID: id, TopicName: t.TopicName, Superseded: t.Superseded}
 		}
-		topic = cmp.Or(t.TopicName, topic)
 		return err
 	})
 	if err == nil {
-		err = e.authorizeOnTopic(identity, operation.Topic(topic), request)
+		err = e.authorizeOnTopic(identity, e.guard.OnTable(identity, operation, info), request)
 	}
 	if ops.HasCode(err, ops.Unauthorized) {
 		return ops.Errorf(ops.Unauthorized, "%s lacks the permission %s on the table's TOPIC", identity.Principal(), operation)

@@ -365,7 +365,7 @@ func (o Operations) DeleteToken(ctx context.Context, r *ops.DeleteTokenRequest, 
 
 // DeleteTopics soft-deletes topics, at a cost that does not depend on how much data they have. Their logs are hidden from
 // clients, and their names can be reused. purge-deleted-logs removes the data. Unknown ids are ignored. `logs_deleted`
-// counts the logs that were live.
+// counts the logs that were live. A topic without registered partitions stays in the trash while its active table is missing records.
 func (o Operations) DeleteTopics(ctx context.Context, r *ops.DeleteTopicsRequest, opts ...Option) (*ops.DeleteTopicsResponse, error) {
 	return do[ops.DeleteTopicsResponse](ctx, o.by, "delete-topics", r, opts)
 }
@@ -804,12 +804,14 @@ func (o Operations) SetAccess(ctx context.Context, r *ops.SetAccessRequest, opts
 // `topic.undelete.window.ms` from now. A response without `purge_at` means that the deletion is permanent: the topic had
 // registered partitions, the window is 0, or the request had `"now": true`. Unlike delete-topics, that option also
 // permanently deletes a topic that is already in the trash. `"dry_run": true` returns the result without changing anything.
+// See [ops.TrashTopicsRequest].
 func (o Operations) TrashTopics(ctx context.Context, r *ops.TrashTopicsRequest, opts ...Option) (*ops.TrashTopicsResponse, error) {
 	return do[ops.TrashTopicsResponse](ctx, o.by, "trash-topics", r, opts)
 }
 
-// UndeleteTable restores an Iceberg table from the trash. The table is paused afterwards, and gets a suffix if its name
-// is taken. The request is rejected if the topic has a new table.
+// UndeleteTable restores an Iceberg table from the trash. The table is paused afterwards. Unless a user has
+// renamed the table and that name is free, the table is named like a new table of its topic. The request is rejected if the
+// topic has a new table.
 func (o Operations) UndeleteTable(ctx context.Context, r *ops.UndeleteTableRequest, opts ...Option) (*ops.UndeleteTableResponse, error) {
 	return do[ops.UndeleteTableResponse](ctx, o.by, "undelete-table", r, opts)
 }

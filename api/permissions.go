@@ -86,6 +86,9 @@ func topicPermissions(req ops.Request) []topicPermission {
 	case *ops.DescribeTopicRequest:
 		return []topicPermission{{access.Describe, r.TopicID, r.TopicName}}
 	case *ops.ListOffsetsRequest:
+		if r.InTrash {
+			return nil // the ACLs of a deleted topic's name may be meant for a later topic
+		}
 		return each(r.Requests, func(l ops.ListOffset) topicPermission {
 			return topicPermission{operation: access.Describe, id: l.TopicID}
 		})

@@ -120,7 +120,7 @@ func runVisibleTables(ctx context.Context, e *Embedded, req ops.Request, read ra
 	}
 	v := e.visibilityOfCaller(ctx)
 	all := response.(*ops.ListTablesResponse).Tables
-	visible := slices.DeleteFunc(all, func(t ops.TableInfo) bool { return v.hidesTopic(t.TopicName) })
+	visible := slices.DeleteFunc(all, func(t ops.TableInfo) bool { return v.hidesTable(&t) })
 	return &ops.ListTablesResponse{Tables: visible, Brokers: []string{}}, info, nil
 }
 

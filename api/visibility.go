@@ -34,6 +34,10 @@ func (v visibility) shows(resourceType, name string) bool {
 
 func (v visibility) hidesTopic(name string) bool { return !v.shows(ops.ResourceTopic, name) }
 
+func (v visibility) hidesTable(t *ops.TableInfo) bool {
+	return !v.guard.Sees(v.user, v.guard.OnTable(v.user, access.Describe, t))
+}
+
 // require returns a denial unless the user may see a resource that a request has named.
 func (v visibility) require(right access.Right, request string) error {
 	// The guard remembers which permissions an anonymous client has used.

@@ -97,7 +97,7 @@ func (e *Embedded) hiddenTopicsAndTables(ctx context.Context, v visibility) (hid
 		return nil, err
 	}
 	for _, t := range tables.Tables {
-		if v.hidesTopic(t.TopicName) {
+		if v.hidesTable(&t) {
 			hidden[t.Name] = true
 		}
 	}

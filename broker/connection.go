@@ -27,7 +27,8 @@ type connection struct {
 	broker       *Broker
 	listener     string       // the name of the listener
 	zone         string       // the client's zone, by its subnet or the listener
-	local        bool         // it came through Dial or DialAs
+	local        bool         // it came through Dial, DialAs or DialForTables
+	readsTrash   bool         // it came through DialForTables
 	delegated    bool         // it came through DialAs
 	forwardedFor *link.Client // nil unless the connection is a link from another broker
 	// firstMembership is the version of the brokers when the client connected.

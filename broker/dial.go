@@ -13,14 +13,17 @@ import (
 
 // Dial opens a connection for a Kafka client in this process. It needs no login and has every permission. No quota
 // applies to it, it is never sent to another broker, and its records are never forwarded to the source of a migration.
-func (b *Broker) Dial() net.Conn { return b.dial(nil) }
+func (b *Broker) Dial() net.Conn { return b.dial(nil, false) }
+
+// DialForTables is like Dial, but the connection can also fetch from a topic in the trash, by the topic's id.
+func (b *Broker) DialForTables() net.Conn { return b.dial(nil, true) }
 
 // DialAs opens a connection for a Kafka client in this process that acts for a user whom the caller has authenticated.
 // Permissions, quotas and migrations apply as to that user's own client. The connection can stand in for one to any
 // broker: the requests of groups are forwarded to their coordinators.
-func (b *Broker) DialAs(user access.Identity) net.Conn { return b.dial(&user) }
+func (b *Broker) DialAs(user access.Identity) net.Conn { return b.dial(&user, false) }
 
-func (b *Broker) dial(user *access.Identity) net.Conn {
+func (b *Broker) dial(user *access.Identity, readsTrash bool) net.Conn {
 	client, server := net.Pipe()
 	var auth clientconn.Auth
 	if user != nil {
@@ -29,6 +32,7 @@ func (b *Broker) dial(user *access.Identity) net.Conn {
 	c := b.newConnection(server, b.commonestListener(), auth, nil)
 	c.local = true
 	c.delegated = user != nil
+	c.readsTrash = readsTrash
 	b.open(c)
 	return client
 }

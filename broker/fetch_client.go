@@ -22,7 +22,11 @@ type fetchClient struct {
 }
 
 func (f fetchClient) Resolve(ctx context.Context, name string, id store.TopicID, partition int32) (*ops.TopicInfo, int16) {
-	return f.broker.partition(ctx, f.call, name, id, partition)
+	info, code := f.broker.partition(ctx, f.call, name, id, partition)
+	if code == kerr.UnknownTopicID.Code && f.call.conn.readsTrash {
+		return f.broker.topicInTrash(ctx, id)
+	}
+	return info, code
 }
 
 func (f fetchClient) Gone(id store.TopicID) {

@@ -42,6 +42,18 @@ func (b *Broker) partition(ctx context.Context, c *call, name string, id store.T
 	return t, 0
 }
 
+// topicInTrash returns a deleted topic that can still be restored, or else the error code.
+func (b *Broker) topicInTrash(ctx context.Context, id store.TopicID) (*ops.TopicInfo, int16) {
+	found, err := b.plane.DescribeTopic(ctx, &ops.DescribeTopicRequest{TopicID: id})
+	switch {
+	case err != nil:
+		return nil, kerr.NotLeaderForPartition.Code
+	case found.PurgeAt == 0:
+		return nil, kerr.UnknownTopicID.Code
+	}
+	return &found.TopicInfo, 0
+}
+
 // firstVersionWithTopicIDs has the requests that name the topics of partitions by ID. The others do not know UNKNOWN_TOPIC_ID.
 var firstVersionWithTopicIDs = map[kmsg.Key]int16{
 	kmsg.Produce:          13,

@@ -28,6 +28,7 @@ type FindBatchesRequest struct {
 	Objects                bool          `json:"objects,omitzero" default:"false" doc:"Also return object_size and merged for each batch."`
 	ReadCommitted          bool          `json:"read_committed,omitzero" default:"false" doc:"End with the batch that holds the last offset below last_stable_offset, and list the aborted transactions."`
 	LastStable             bool          `json:"last_stable,omitzero" default:"false" doc:"Return last_stable_offset even without read_committed."`
+	InTrash                bool          `json:"in_trash,omitzero" default:"false" doc:"Also read topics that are in the trash, for their tables."`
 }
 
 // FindBatches is the part of the request for one partition.
@@ -90,6 +91,7 @@ func (r *FindBatchesRequest) Query(tx *store.ReadTx, lim Limits) (any, error) {
 	f := batchFinder{
 		tx: tx, bytesLeft: int64(r.FetchMaxBytes), rowsLeft: lim.AnswerRows, perPartition: lim.AnswerRows, empty: true,
 		inline: r.Inline, objects: r.Objects, readCommitted: r.ReadCommitted, lastStable: r.ReadCommitted || r.LastStable,
+		inTrash: r.InTrash,
 	}
 	if r.Inline {
 		f.inlineLeft = inlineResponseBytes
@@ -117,7 +119,7 @@ type batchFinder struct {
 	perPartition int   // the maximum number of batches for one partition
 	empty        bool  // the response has no batch yet; the first is included whatever its size
 
-	inline, objects, readCommitted, lastStable bool // the options of the request
+	inline, objects, readCommitted, lastStable, inTrash bool // the options of the request
 
 	files     map[uint64]*store.File // a cache, because many partitions share an object
 	found     []FoundBatch           // the backing array of the partitions' batch lists
@@ -131,7 +133,7 @@ func (f *batchFinder) findPartition(r *FindBatches, a *FoundBatches) error {
 	*a = FoundBatches{
 		TopicID: r.TopicID, Partition: r.Partition, Error: None, LogStartOffset: -1, HighWatermark: -1, Batches: []FoundBatch{},
 	}
-	l, ok, err := f.tx.LiveLog(store.LogKey{Topic: r.TopicID, Partition: r.Partition})
+	l, ok, err := readableLog(f.tx, store.LogKey{Topic: r.TopicID, Partition: r.Partition}, f.inTrash)
 	if err != nil || !ok {
 		a.Error = UnknownTopicOrPartition
 		return err

@@ -39,6 +39,7 @@ func sampleCommands() []Command {
 		&trashTopic{id: idA, windowMs: 86_400_000, now: true},
 		&undeleteTopic{id: idA, name: "b"},
 		&releaseTopics{asOfMs: 1_700_000_000_000, logs: 96},
+		&forgetErasures{limit: 500},
 		&retainLog{log: key, bytes: 1000, ms: -1, asOfMs: 1_700_000_000_000, maxBatches: 20},
 		&dropFences{asOfMs: 1_700_000_000_000, rows: 30},
 		&dropIdleProducers{idleBefore: 1_700_000_000_000, producers: []producerRef{{1, 2}, {math.MaxUint64, -3}}},

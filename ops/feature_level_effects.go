@@ -21,6 +21,8 @@ var levelEffects = []struct {
 	{11, "A new __consumer_offsets shows the offsets of all groups to whoever may read that topic."},
 	{12, "Each table gets one snapshot without changes, and reports the rows that it missed earlier."},
 	{13, "Brokers keep connections to each other at broker.peer.addr, and fence a crashed broker without waiting for its session."},
+	{13, "If a deleted topic was created again, the old table yields its name to the new table, and the topic's ACLs no longer grant " +
+		"access to the old table."},
 }
 
 // Effects returns a sentence for each change that the raise makes to existing topics, groups and clients.

@@ -47,10 +47,31 @@ func (c *raiseFeatureLevel) decide(tx *store.ReadTx, _ int64) (decision[FeatureL
 	return decision[FeatureLevelRaised]{FeatureLevelRaised{From: present, To: c.level}, func(tx *store.WriteTx) error {
 		tx.SetFeatureLevel(c.level)
 		if rules(present).sharesNames() && !rules(c.level).sharesNames() {
-			return tx.KeepSharedNames()
+			if err := tx.KeepSharedNames(); err != nil {
+				return err
+			}
+		}
+		if !rules(present).supersedesTables() && rules(c.level).supersedesTables() {
+			return raiseTablesTo13(tx)
 		}
 		return nil
 	}}, nil
+}
+
+// raiseTablesTo13 applies the rules of feature level 13 to the existing tables, of which there are at most maxTables.
+func raiseTablesTo13(tx *store.WriteTx) error {
+	var all []tableRow
+	err := tx.Tables(store.TableID{}, func(id store.TableID, t *store.Table) (bool, error) {
+		all = append(all, tableRow{id, *t})
+		return true, nil
+	})
+	if err == nil {
+		err = rememberPendingErasures(tx, all)
+	}
+	if err != nil {
+		return err
+	}
+	return supersedeEarlierTables(tx, all)
 }
 
 // RaiseRestoredState raises a restored or recovered state to PreviousFeatureLevel, unless the state has that level. No entry is

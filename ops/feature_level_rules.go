@@ -88,6 +88,18 @@ func (r rules) retiresFencedEpochs() bool { return r >= FastFencingLevel }
 // keepsOneColumnPerField reports whether tables convert values and widen columns, instead of adding a second column for a field.
 func (r rules) keepsOneColumnPerField() bool { return r >= 13 }
 
+// finishesTables reports whether a table gets the last records of a deleted topic from the trash: see tables_trash.go.
+func (r rules) finishesTables() bool { return r >= 13 }
+
+// supersedesTables reports whether a later topic with the same name supersedes a table: see tables_names.go.
+func (r rules) supersedesTables() bool { return r >= 13 }
+
+// remembersErasures reports whether a topic remembers the erasures of its tables: see tables_erase_remember.go.
+func (r rules) remembersErasures() bool { return r >= 13 }
+
+// recordsTableLevels reports whether a new table records the cluster's feature level, by which brokers choose the table's rules.
+func (r rules) recordsTableLevels() bool { return r >= 13 }
+
 // narrowsHolds reports whether a hold can be limited to the files of its backup.
 func (r rules) narrowsHolds() bool { return r >= store.NarrowHoldLevel }
 

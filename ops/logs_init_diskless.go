@@ -110,7 +110,7 @@ func (c *initLogs) decide(tx *store.ReadTx, r *InitLog, nowMs int64) (decision[I
 	}
 	return decision[InitializedLog]{result, func(tx *store.WriteTx) error {
 		if !known {
-			if err := tx.PutTopic(r.TopicID, newTopic(r.TopicName, nil, nowMs)); err != nil {
+			if err := putTopic(tx, r.TopicID, newTopic(r.TopicName, nil, nowMs)); err != nil {
 				return err
 			}
 		}

@@ -17,6 +17,7 @@ import "github.com/cpnode/cpnode/store"
 type ListOffsetsRequest struct {
 	Requests      []ListOffset `json:"requests"`
 	ReadCommitted bool         `json:"read_committed,omitzero" default:"false" doc:"The latest offset is the last stable offset, and nothing at or after that offset is found."`
+	InTrash       bool         `json:"in_trash,omitzero" default:"false" doc:"Also search topics that are in the trash, for their tables. Requires a permission on the cluster."`
 }
 
 // ListOffset is the part of the request for one partition.
@@ -59,14 +60,15 @@ func (r *ListOffsetsRequest) Validate(lim Limits) error {
 
 // Query looks up each partition. A search by timestamp uses the store's summaries of groups of batches, and does not scan the log.
 func (r *ListOffsetsRequest) Query(tx *store.ReadTx, _ Limits) (any, error) {
-	results, err := mapItems(r.Requests, func(o *ListOffset) (ListedOffset, error) { return o.find(tx, r.ReadCommitted) })
+	results, err := mapItems(r.Requests, func(o *ListOffset) (ListedOffset, error) { return o.find(tx, r.ReadCommitted, r.InTrash) })
 	return &ListOffsetsResponse{Responses: results}, err
 }
 
 // find returns the offset for one partition. With readCommitted, it finds no batch at or after the last stable offset.
-func (r *ListOffset) find(tx *store.ReadTx, readCommitted bool) (ListedOffset, error) {
+func (r *ListOffset) find(tx *store.ReadTx, readCommitted, inTrash bool) (ListedOffset, error) {
 	result := ListedOffset{TopicID: r.TopicID, Partition: r.Partition, Error: None, Timestamp: -1, Offset: -1}
-	l, ok, err := tieredLog(tx, store.LogKey{Topic: r.TopicID, Partition: r.Partition})
+	l, ok, err := readableLog(tx, store.LogKey{Topic: r.TopicID, Partition: r.Partition}, inTrash)
+	dropInvalidRemoteStart(tx, &l)
 	var b store.Batch
 	switch asked := r.Timestamp; {
 	case !ok:

@@ -34,7 +34,8 @@ import (
 // last batch, and a topic with its last log. A file with no remaining batches is marked for deletion. If `more_remain` is
 // true, call it again. `cap_reached` means that the purge stopped at the limit.
 //
-// Topics in the trash are kept until their purge time, and do not count for `more_remain` before then.
+// Topics in the trash are kept until their purge time, and until their active tables have all records. They do not count for
+// `more_remain` before then.
 type PurgeDeletedLogsRequest struct {
 	MaxBatches int64 `json:"max_batches" min:"0" doc:"Maximum batches to remove and soft-deleted logs to examine; 0 = no limit."`
 }

@@ -424,6 +424,8 @@ func init() {
 		"Hold objects for a backup, or release them.")
 	internal[advanceTableMark]("advance-table-mark", baseLevel,
 		"Record that the unneeded files of an Iceberg table are deleted, or take it out of the trash.")
+	internal[forgetErasures]("forget-erasures", 13,
+		"Forget the erasures of Iceberg tables whose records the topic has deleted.")
 	internal[recordTableGlue]("record-table-glue", baseLevel,
 		"Record what AWS Glue has of an Iceberg table.")
 	internal[recordBrokerSilence]("record-broker-silence", BrokerSilenceLevel,

@@ -201,7 +201,7 @@ func isNonEmptySet(ids []int32) bool {
 
 // write stores the topic's row and registers the missing partitions.
 func (c *registerPartitions) write(tx *store.WriteTx, t store.Topic, missing []*RegisterPartition) error {
-	if err := tx.PutTopic(c.request.TopicID, t); err != nil {
+	if err := putTopic(tx, c.request.TopicID, t); err != nil {
 		return err
 	}
 	return each(missing, func(asked *RegisterPartition) error { return c.register(tx, asked) })

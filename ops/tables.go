@@ -4,8 +4,6 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 	"fmt"
-	"strconv"
-	"strings"
 
 	"github.com/cpnode/cpnode/internal/kafka/topicconfig"
 	"github.com/cpnode/cpnode/store"
@@ -125,39 +123,35 @@ func newTable(tx *store.ReadTx, topic store.TopicID, t *store.Topic, nowMs int64
 		_, taken, err = tx.Table(c.id)
 	}
 	c.row.Folder = fmt.Sprintf("%.*s-%x", maxTableName, t.Name, c.id[:])
-	if err == nil {
-		c.row.Name, err = freeTableName(tx, t.Name)
+	if level := rulesOf(tx); level.recordsTableLevels() {
+		c.row.CreatedLevel = int64(level)
 	}
 	return c, nil, err
 }
 
-// freeTableName returns the name of a topic in lower case and with underscores for dots and hyphens, since engines fold case and
-// split names at dots. If another table has that name, it appends _2, _3 and so on.
-func freeTableName(tx *store.ReadTx, topicName string) (string, error) {
-	base := strings.NewReplacer(".", "_", "-", "_").Replace(strings.ToLower(topicName))
-	base = base[:min(len(base), maxTableName)]
-	name := base
-	for suffix := 2; ; suffix++ {
-		_, taken, err := tx.TableByName(name)
-		if err != nil || !taken {
-			return name, err
-		}
-		name = base + "_" + strconv.Itoa(suffix)
-	}
-}
-
-// write stores the change. A new table starts at the log start offsets.
+// write stores the change. A new table gets its name, and starts at the log start offsets, or at the floor of the topic's erasures.
 func (c *tableChange) write(tx *store.WriteTx) error {
-	if c.id.IsZero() {
+	switch {
+	case c.id.IsZero():
 		return nil
+	case !c.isNew:
+		return tx.PutTable(c.id, c.row)
 	}
-	if err := tx.PutTable(c.id, c.row); err != nil || !c.isNew {
+	if err := putTableUnderOwnName(tx, c.id, c.row); err != nil {
+		return err
+	}
+	floor, err := erasureFloor(&tx.ReadTx, c.row.TopicID)
+	if err != nil {
 		return err
 	}
 	var starts []TableRange
-	err := tx.LogsOfTopic(c.row.TopicID, -1, func(k store.LogKey, l *store.Log) (bool, error) {
-		if l.LogStartOffset > 0 {
-			starts = append(starts, TableRange{Partition: k.Partition, To: l.LogStartOffset})
+	err = tx.LogsOfTopic(c.row.TopicID, -1, func(k store.LogKey, l *store.Log) (bool, error) {
+		start := l.LogStartOffset
+		if int(k.Partition) < len(floor) {
+			start = max(start, floor[k.Partition])
+		}
+		if start > 0 {
+			starts = append(starts, TableRange{Partition: k.Partition, To: start})
 		}
 		return true, nil
 	})
@@ -165,16 +159,6 @@ func (c *tableChange) write(tx *store.WriteTx) error {
 		return err
 	}
 	return each(starts, func(r TableRange) error { return tx.PutTableOffset(c.id, r.Partition, store.TableOffset{Next: r.To}) })
-}
-
-// renameTopicOfTable keeps the permissions on a table those of its topic, when that is restored under another name.
-func renameTopicOfTable(tx *store.WriteTx, topic store.TopicID, name string) error {
-	id, row, exists, err := tableOfTopic(&tx.ReadTx, topic)
-	if err != nil || !exists || row.TopicName == name {
-		return err
-	}
-	row.TopicName = name
-	return tx.PutTable(id, row)
 }
 
 // tableOfTopic returns a topic's table, unless it has none or that is dropped.

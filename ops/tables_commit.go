@@ -104,9 +104,9 @@ func (r *CommitTableRequest) whyNotNow(tx *store.ReadTx, t *store.Table, nowMs i
 	if err != nil || !OwnsTables(lineage) {
 		return "the cluster does not own its object store prefix; run cpnode archive claim", err
 	}
-	topic, exists, err := tx.Topic(t.TopicID)
-	if len(r.Ranges) > 0 && tableState(t, &topic, exists) != TableActive {
-		return "the table is " + tableState(t, &topic, exists), err
+	state, _, err := tableState(tx, t)
+	if len(r.Ranges) > 0 && state != TableActive {
+		return "the table is " + state, err
 	}
 	if r.Erased < t.Erased || r.Erased > t.Erased+int64(len(t.Erasures)) {
 		return "erased: a commit cannot undo an erasure, or complete an erasure that was not requested", err
@@ -129,10 +129,10 @@ func (r *CommitTableRequest) advance(tx *store.ReadTx, topic store.TopicID, adde
 	if err != nil {
 		return offset, false, err
 	}
-	l, live, err := tx.LiveLog(store.LogKey{Topic: topic, Partition: added.Partition})
+	l, exists, err := tx.Log(store.LogKey{Topic: topic, Partition: added.Partition}) // the topic of an active table may be in the trash
 	if r.Rewinds {
 		wholeFrom := max(l.LogStartOffset, l.CleanEnd(), l.Compaction().Pass.End, offset.GapTo)
-		fits := live && added.To == offset.Next && added.From >= wholeFrom
+		fits := exists && added.To == offset.Next && added.From >= wholeFrom
 		offset.Next = added.From
 		offset.PendingSince = 0
 		return offset, fits, err
@@ -140,7 +140,7 @@ func (r *CommitTableRequest) advance(tx *store.ReadTx, topic store.TopicID, adde
 	continues := added.From >= offset.Next && added.From <= max(offset.Next, l.LogStartOffset)
 	offset = withGap(offset, added.From, offsetGapsOf(tx, &l))
 	offset.Next = added.To
-	return offset, live && continues && added.To <= max(l.LastStableOffset(), l.LogStartOffset), err
+	return offset, exists && continues && added.To <= max(l.LastStableOffset(), l.LogStartOffset), err
 }
 
 func (r *CommitTableRequest) write(tx *store.WriteTx, t store.Table, offsets []store.TableOffset, nowMs int64) error {

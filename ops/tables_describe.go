@@ -13,7 +13,7 @@ const (
 	TableActive   = "active"
 	TablePaused   = "paused"   // table.enable is false
 	TableWaiting  = "waiting"  // its topic's migration is not finished
-	TableDetached = "detached" // its topic is deleted
+	TableDetached = "detached" // its topic is deleted, and the table gets no more records
 	TableDropped  = "dropped"  // it is in the trash
 	TablePurging  = "purging"  // it has left the trash, and its files are about to be deleted
 )
@@ -45,35 +45,55 @@ type TableInfo struct {
 	ErasureAt   int64             `json:"erasure_at,omitzero" doc:"Unix ms of the oldest request that the table's broker has not completed."`
 	Missed      store.TableMissed `json:"missed,omitzero" doc:"The rows that are missing or incomplete; absent = none."`
 	Glue        TableGlueInfo     `json:"glue,omitzero" doc:"The table's entry in AWS Glue; absent = none."`
+
+	Finishing    bool  `json:"finishing,omitzero" doc:"The topic is in the trash, and the table stays active until it has the last records."`
+	Superseded   bool  `json:"superseded,omitzero" doc:"A later topic has taken topic_name, so ACLs must name the table as the topic @TABLE_ID."`
+	CreatedLevel int64 `json:"created_level,omitzero" doc:"The feature level at which the table was created; absent = below 13."`
 }
 
-// tableState takes the row of the table's topic, if that exists.
-func tableState(t *store.Table, topic *store.Topic, exists bool) string {
+// ResourceName returns the topic name by which ACLs grant access to the table. A superseded table has a name that no topic can have.
+func (t *TableInfo) ResourceName() string {
+	if t.Superseded {
+		return "@" + t.TableID.String()
+	}
+	return t.TopicName
+}
+
+// tableState returns the state of a table, and whether the table's topic is deleted.
+func tableState(tx *store.ReadTx, t *store.Table) (state string, isTopicDeleted bool, _ error) {
+	topic, exists, err := tx.Topic(t.TopicID)
+	isTopicDeleted = !exists || topic.Deleted
+	isFinishing := false
+	if err == nil && t.PurgeAt == 0 && topic.InTrash() {
+		isFinishing, err = tableNeedsRecords(tx, t.TopicID, &topic)
+	}
 	switch {
 	case t.Purging():
-		return TablePurging
+		state = TablePurging
 	case t.PurgeAt != 0:
-		return TableDropped
-	case !exists || topic.Deleted:
-		return TableDetached
+		state = TableDropped
+	case isTopicDeleted && !isFinishing:
+		state = TableDetached
 	case t.EnabledAt == 0:
-		return TablePaused
+		state = TablePaused
 	case topic.Migration != nil:
-		return TableWaiting
+		state = TableWaiting
+	default:
+		state = TableActive
 	}
-	return TableActive
+	return state, isTopicDeleted, err
 }
 
 func tableInfo(tx *store.ReadTx, id store.TableID, t *store.Table) (TableInfo, error) {
-	topic, exists, err := tx.Topic(t.TopicID)
+	state, isTopicDeleted, err := tableState(tx, t)
 	glue, glueErr := tableGlueInfo(tx, t)
 	info := TableInfo{
-		TableID: id, Name: t.Name, TopicID: t.TopicID, TopicName: t.TopicName, State: tableState(t, &topic, exists),
+		TableID: id, Name: t.Name, TopicID: t.TopicID, TopicName: t.TopicName, State: state,
 		Config: map[string]string{}, Version: t.Version, Location: t.Location, Metadata: t.Metadata, CommittedAt: t.CommittedAt,
 		Writer: t.Writer, Totals: t.Totals, PurgeAt: t.PurgeAt, Damage: t.Damage, Folder: t.Folder,
 		Split: t.Split, Rewrites: t.Rewrites, Rewritten: t.Rewritten,
 		Erasures: t.Erased + int64(len(t.Erasures)), Erased: t.Erased - t.ErasuresAwaitingGlue(), Purged: t.Purged, Missed: t.Missed,
-		Glue: glue,
+		Glue: glue, Finishing: isTopicDeleted && state == TableActive, Superseded: t.Superseded, CreatedLevel: t.CreatedLevel,
 	}
 	if len(t.Erasures) > 0 {
 		info.ErasureAt = t.Erasures[0].RequestedAt
@@ -92,7 +112,7 @@ type DescribeTableRequest struct {
 	TopicName string        `json:"topic_name" default:"" maxlen:"1024" doc:"Finds the tables of live topics only."`
 }
 
-// DescribeTableResponse has the table, and the partitions of its topic in order. A deleted topic has none.
+// DescribeTableResponse has the table, and the partitions of its topic in order. A detached or dropped table has none.
 type DescribeTableResponse struct {
 	Error Code `json:"error"`
 	TableInfo
@@ -102,6 +122,7 @@ type DescribeTableResponse struct {
 	CreatedAt         int64 `json:"created_at,omitzero" doc:"Only for an upsert table before its first commit: Unix ms of its creation."`
 
 	OneColumnPerField bool `json:"one_column_per_field,omitzero" doc:"From feature level 13: no commit may add a second column for a field."`
+	RemembersErasures bool `json:"remembers_erasures,omitzero" doc:"The topic has records that an erasure covers: see get-table-erasures."`
 }
 
 // TablePartition is a table's position in one partition.
@@ -173,6 +194,9 @@ func (r *DescribeTableRequest) Query(tx *store.ReadTx, _ Limits) (any, error) {
 		return response, err
 	}
 	topic, _, err := tx.Topic(t.TopicID)
+	if err == nil {
+		response.RemembersErasures, err = tx.HasErasures(t.TopicID)
+	}
 	if err != nil {
 		return response, err
 	}

@@ -56,8 +56,9 @@ func (c *dropTable) decide(tx *store.ReadTx, nowMs int64) (tableDecision, error)
 	}), err
 }
 
-// UndeleteTableRequest restores an Iceberg table from the trash. The table is paused afterwards, and gets a suffix if its name
-// is taken. The request is rejected if the topic has a new table.
+// UndeleteTableRequest restores an Iceberg table from the trash. The table is paused afterwards. Unless a user has
+// renamed the table and that name is free, the table is named like a new table of its topic. The request is rejected if the
+// topic has a new table.
 type UndeleteTableRequest struct {
 	TableID store.TableID `json:"table_id"`
 }
@@ -87,10 +88,14 @@ func (r *UndeleteTableRequest) decide(tx *store.ReadTx, _ int64) (tableDecision,
 		return rejectTableChange(InvalidConfig, "the topic's table.* configs have changed, and no longer fit the table; set them back"), nil
 	}
 	t.PurgeAt = 0
+	isDerived := rulesOf(tx).supersedesTables() && hasNameWith(&t, automaticSuffix)
 	t.TopicName = cmp.Or(topic.Name, t.TopicName) // it may have been restored under another name meanwhile
+	if topic.Name != "" && !topic.Deleted {
+		t.Superseded = false
+	}
 	_, taken, err := tx.TableByName(t.Name)
-	if taken {
-		t.Name, err = freeTableName(tx, t.TopicName)
+	if taken || (isDerived && !t.Superseded) {
+		return acceptTableChange(func(tx *store.WriteTx) error { return putTableUnderOwnName(tx, r.TableID, t) }), err
 	}
 	return putTable(r.TableID, t), err
 }

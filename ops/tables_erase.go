@@ -21,6 +21,9 @@ const (
 // The erasure gets the next number in the table's `erasures`. Its rows are gone when `erased` has reached that number, and
 // their files are gone when `purged` has reached it. The request returns `POLICY_VIOLATION` if 100 erasures or 20,000 digests
 // would be pending.
+//
+// The topic remembers the erasure until the topic has deleted the records from before the request. No later table of the topic
+// gets rows for the erased records.
 type EraseTableRowsRequest struct {
 	TableID store.TableID `json:"table_id"`
 	Columns []string      `json:"columns" default:"[]" doc:"Paths such as after.email; empty = the digests are of record keys."`
@@ -66,13 +69,19 @@ func (r *EraseTableRowsRequest) decide(tx *store.ReadTx, nowMs int64) (tableDeci
 	if len(t.Erasures) > maxWaitingErasures || digests > maxWaitingDigests {
 		return rejectTableChange(PolicyViolation, "the table has too many pending erasures; retry when they have completed"), nil
 	}
-	return putTable(r.TableID, t), nil
+	return acceptTableChange(func(tx *store.WriteTx) error {
+		if err := tx.PutTable(r.TableID, t); err != nil || !rulesOf(&tx.ReadTx).remembersErasures() {
+			return err
+		}
+		return rememberErasure(tx, r.TableID, &t, len(t.Erasures)-1)
+	}), nil
 }
 
 // endsOfTable returns the high watermarks of a table's topic, which has a bounded number of partitions.
 func endsOfTable(tx *store.ReadTx, t *store.Table) (ends []int64, _ error) {
 	topic, exists, err := tx.Topic(t.TopicID)
-	if err != nil || tableState(t, &topic, exists) == TableDetached {
+	canReturn := topic.InTrash() && rulesOf(tx).remembersErasures()
+	if err != nil || !exists || (topic.Deleted && !canReturn) {
 		return nil, err
 	}
 	err = tx.LogsOfTopic(t.TopicID, -1, func(_ store.LogKey, l *store.Log) (bool, error) {
@@ -84,13 +93,16 @@ func endsOfTable(tx *store.ReadTx, t *store.Table) (ends []int64, _ error) {
 
 // GetTableErasuresRequest returns the erasures that are pending on the broker of an Iceberg table.
 type GetTableErasuresRequest struct {
-	TableID store.TableID `json:"table_id"`
+	TableID    store.TableID `json:"table_id"`
+	Remembered bool          `json:"remembered,omitzero" default:"false" doc:"Also return the topic's erasures that cover records which the table has not converted."`
 }
 
 // GetTableErasuresResponse has them oldest first.
 type GetTableErasuresResponse struct {
 	Error    Code           `json:"error"`
 	Erasures []TableErasure `json:"erasures"`
+
+	Remembered []RememberedErasure `json:"remembered,omitzero" doc:"Only with remembered: oldest first, including pending erasures."`
 }
 
 // TableErasure is a request of erase-table-rows.
@@ -105,7 +117,7 @@ type TableErasure struct {
 // Validate accepts any request.
 func (*GetTableErasuresRequest) Validate(Limits) error { return nil }
 
-// Query reads the row of the table.
+// Query reads the row of the table, and at most maxRememberedBytes of erasures.
 func (r *GetTableErasuresRequest) Query(tx *store.ReadTx, _ Limits) (any, error) {
 	response := &GetTableErasuresResponse{Error: None, Erasures: []TableErasure{}}
 	t, exists, err := tx.Table(r.TableID)
@@ -113,8 +125,14 @@ func (r *GetTableErasuresRequest) Query(tx *store.ReadTx, _ Limits) (any, error)
 		response.Error = ResourceNotFound
 	}
 	for i, e := range t.Erasures {
-		listed := TableErasure{t.Erased + 1 + int64(i), e.RequestedAt, append([]string{}, e.Columns...), Bytes(e.Digests), e.Ends}
-		response.Erasures = append(response.Erasures, listed)
+		response.Erasures = append(response.Erasures, listedErasure(t.Erased+1+int64(i), &e))
+	}
+	if err == nil && exists && r.Remembered {
+		response.Remembered, err = erasuresAhead(tx, r.TableID, t.TopicID)
 	}
 	return response, err
+}
+
+func listedErasure(number int64, e *store.TableErasure) TableErasure {
+	return TableErasure{number, e.RequestedAt, append([]string{}, e.Columns...), Bytes(e.Digests), e.Ends}
 }

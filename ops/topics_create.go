@@ -327,7 +327,7 @@ func mergedConfig(old, given map[string]string, unset ...string) (merged map[str
 
 // write stores the rows of the topic and its table, and creates an empty log for each missing partition.
 func (c *createTopic) write(tx *store.WriteTx, t store.Topic, missing []int32, table *tableChange) error {
-	if err := tx.PutTopic(c.topic.TopicID, t); err != nil {
+	if err := putTopic(tx, c.topic.TopicID, t); err != nil {
 		return err
 	}
 	if err := table.write(tx); err != nil {

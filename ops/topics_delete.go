@@ -9,7 +9,7 @@ import "github.com/cpnode/cpnode/store"
 // A topic passes through these states:
 //
 //	live     -> deleted   delete-topics, or a trash-topics that is permanent
-//	live     -> in trash  trash-topics (topics_trash.go)
+//	live     -> in trash  trash-topics (topics_trash.go), or delete-topics while a table needs the records (tables_trash.go)
 //	in trash -> live      undelete-topic (topics_undelete.go)
 //	in trash -> deleted   release-topics at its purge time (topics_release.go), or trash-topics with "now"
 //	deleted  -> gone      purge-deleted-logs, when it removes the topic's last log
@@ -19,7 +19,7 @@ import "github.com/cpnode/cpnode/store"
 
 // DeleteTopicsRequest soft-deletes topics, at a cost that does not depend on how much data they have. Their logs are hidden from
 // clients, and their names can be reused. purge-deleted-logs removes the data. Unknown ids are ignored. `logs_deleted`
-// counts the logs that were live.
+// counts the logs that were live. A topic without registered partitions stays in the trash while its active table is missing records.
 type DeleteTopicsRequest struct {
 	TopicIDs []store.TopicID `json:"topic_ids" doc:"Unknown IDs are ignored."`
 }
@@ -65,16 +65,6 @@ func (c *deleteTopic) Apply(tx *store.WriteTx, nowMs int64) (any, error) {
 
 // decide returns the number of logs to delete. It ignores a topic that is unknown or already deleted, which makes retries harmless.
 func (c *deleteTopic) decide(tx *store.ReadTx, nowMs int64) (decision[int64], error) {
-	t, ok, err := tx.Topic(c.id)
-	if err != nil {
-		return decision[int64]{}, err
-	}
-	// The guard in Begin has checked for a migration on the leader, but a revert may have begun between that read and this entry.
-	if !ok || t.Deleted || !t.AcceptsWrites() {
-		return decision[int64]{}, nil
-	}
-	return decision[int64]{result: t.Logs, write: func(tx *store.WriteTx) error {
-		_, err := tx.SoftDeleteTopic(c.id, nowMs)
-		return err
-	}}, nil
+	d, err := (&trashTopic{id: c.id}).decide(tx, nowMs)
+	return decision[int64]{d.result.LogsDeleted, d.write}, err
 }

@@ -1,6 +1,10 @@
 package ops
 
-import "github.com/cpnode/cpnode/store"
+import (
+	"errors"
+
+	"github.com/cpnode/cpnode/store"
+)
 
 // releaseTopics is the log command with which a purge begins. It takes the topics whose purge time has come out of the trash,
 // which makes their deletion permanent, and queues their logs for the purge.
@@ -42,26 +46,41 @@ func (c *releaseTopics) Apply(tx *store.WriteTx, nowMs int64) (any, error) {
 	return releasedLogs(logs), nil
 }
 
-// dueTopics returns up to limit topics in the trash whose purge time is at or before asOfMs, earliest first.
+// dueTopics returns up to limit topics in the trash whose purge time is at or before asOfMs, earliest first. It skips the topics whose
+// tables still need records, of which there are at most maxTables.
 func dueTopics(tx *store.ReadTx, asOfMs, limit int64) (due []store.TopicID, err error) {
+	var topicErr error
 	err = tx.Trash(func(id store.TopicID, purgeAt int64) bool {
 		if purgeAt > asOfMs {
 			return false
 		}
-		due = append(due, id)
-		return int64(len(due)) < limit
+		var isNeeded bool
+		if isNeeded, topicErr = isNeededByTable(tx, id); !isNeeded {
+			due = append(due, id)
+		}
+		return topicErr == nil && int64(len(due)) < limit
 	})
-	return due, err
+	return due, errors.Join(err, topicErr)
 }
 
-// releaseSteps is the Steps of purge-deleted-logs. It first releases the due topics from the trash, and then delegates to purgeSteps.
+func isNeededByTable(tx *store.ReadTx, id store.TopicID) (bool, error) {
+	topic, _, err := tx.Topic(id)
+	if err != nil {
+		return false, err
+	}
+	return tableNeedsRecords(tx, id, &topic)
+}
+
+// releaseSteps is the Steps of purge-deleted-logs. It releases the due topics from the trash, forgets the obsolete erasures, and
+// then delegates to purgeSteps.
 type releaseSteps struct {
 	*purgeSteps
 	capLeft      int64 // logs that the client's cap still allows to release
 	hasDueTopics bool  // the latest read found a due topic in the trash
 }
 
-// Next returns a releaseTopics command while topics are due and the cap allows it, and after that the commands of the purge.
+// Next returns a releaseTopics command while topics are due and the cap allows it, then a forgetErasures command while
+// erasures are obsolete, and after that the commands of the purge.
 func (s *releaseSteps) Next(tx *store.ReadTx, nowMs int64) (Command, error) {
 	// Releasing ends once the purge has fixed its window, which would not include logs that are released later.
 	if !s.hasWindow {
@@ -73,14 +92,20 @@ func (s *releaseSteps) Next(tx *store.ReadTx, nowMs int64) (Command, error) {
 		if s.hasDueTopics && s.capLeft > 0 {
 			return &releaseTopics{asOfMs: nowMs, logs: min(s.capLeft, s.command.rows)}, nil
 		}
+		if obsolete, err := obsoleteErasures(tx, 1); err != nil || len(obsolete) > 0 {
+			return &forgetErasures{limit: erasuresPerEntry}, err
+		}
 	}
 	return s.purgeSteps.Next(tx, nowMs)
 }
 
-// Took records the result of either kind of command. A release never completes the request, because the purge follows.
+// Took records the result of a command. Only the purge, which comes last, can complete the request.
 func (s *releaseSteps) Took(result any) bool {
-	if logs, ok := result.(releasedLogs); ok {
-		s.capLeft -= int64(logs)
+	switch result := result.(type) {
+	case releasedLogs:
+		s.capLeft -= int64(result)
+		return false
+	case forgottenErasures:
 		return false
 	}
 	return s.purgeSteps.Took(result)

@@ -6,6 +6,9 @@ import "github.com/cpnode/cpnode/store"
 // `topic.undelete.window.ms` from now. A response without `purge_at` means that the deletion is permanent: the topic had
 // registered partitions, the window is 0, or the request had `"now": true`. Unlike delete-topics, that option also
 // permanently deletes a topic that is already in the trash. `"dry_run": true` returns the result without changing anything.
+//
+// Unless the deletion is permanent, an active Iceberg table still gets the topic's last records. The topic stays in the trash until
+// then, even if the window is 0.
 type TrashTopicsRequest struct {
 	TopicIDs []store.TopicID `json:"topic_ids" doc:"Unknown IDs are ignored."`
 	Now      bool            `json:"now" default:"false" doc:"Delete permanently, including topics that are in the trash."`
@@ -72,7 +75,7 @@ func (c *trashTopic) decide(tx *store.ReadTx, nowMs int64) (decision[TrashedTopi
 	purgeAt := nowMs + c.windowMs
 	switch {
 	case err != nil || !ok || !t.AcceptsWrites():
-		// The topic is unknown, or a migration protects it.
+		// The topic is unknown, or a migration protects it: a revert may have begun since the leader checked for one.
 		return decision[TrashedTopic]{result: TrashedTopic{TopicID: c.id}}, err
 	case t.InTrash() && c.now:
 		return decision[TrashedTopic]{result: TrashedTopic{TopicID: c.id}, write: func(tx *store.WriteTx) error {
@@ -81,11 +84,21 @@ func (c *trashTopic) decide(tx *store.ReadTx, nowMs int64) (decision[TrashedTopi
 	case t.Deleted:
 		// A repeated request does not extend the time in the trash.
 		return decision[TrashedTopic]{result: TrashedTopic{TopicID: c.id, PurgeAt: t.PurgeAt}}, nil
-	case c.now || purgeAt <= nowMs || t.Registrations > 0 || t.Logs == 0:
-		// The deletion is permanent if the request says so or the window is 0. It is also permanent for a topic with registered
-		// partitions or without logs, because the trash preserves only logs, and not registrations.
-		permanent, err := (&deleteTopic{c.id}).decide(tx, nowMs)
-		return decision[TrashedTopic]{result: TrashedTopic{TopicID: c.id, LogsDeleted: permanent.result}, write: permanent.write}, err
+	}
+	// The trash preserves only logs, and not registrations.
+	fitsTrash := !c.now && t.Registrations == 0 && t.Logs > 0
+	if fitsTrash && purgeAt <= nowMs {
+		// Without a window, the topic stays in the trash only until its table has all records.
+		purgeAt = max(nowMs, 1)
+		if fitsTrash, err = tableNeedsRecords(tx, c.id, &t); err != nil {
+			return decision[TrashedTopic]{}, err
+		}
+	}
+	if !fitsTrash {
+		return decision[TrashedTopic]{result: TrashedTopic{TopicID: c.id, LogsDeleted: t.Logs}, write: func(tx *store.WriteTx) error {
+			_, err := tx.SoftDeleteTopic(c.id, nowMs)
+			return err
+		}}, nil
 	}
 	result := TrashedTopic{TopicID: c.id, LogsDeleted: t.Logs, PurgeAt: purgeAt}
 	return decision[TrashedTopic]{result: result, write: func(tx *store.WriteTx) error {

@@ -73,7 +73,7 @@ func (c *undeleteTopic) decide(tx *store.ReadTx, _ int64) (decision[*UndeleteTop
 		if err := tx.UndeleteTopic(c.id, t, name); err != nil {
 			return err
 		}
-		return renameTopicOfTable(tx, c.id, name)
+		return reattachTables(tx, c.id, t.Name, name)
 	}}, nil
 }
 

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"math"
+	"net"
 	"slices"
 	"time"
 
@@ -96,7 +97,7 @@ func (h *host) startConverter(plane tablePlane, name string, clusterID func() st
 	guard := &tableStoreGuard{nodes: plane, wasHeard: func() bool { return h.health.WasHeard() }}
 	h.onceReady(tables.NewConverter(tables.Config{
 		Plane: convertersOnly{plane, h.health.Converts},
-		Store: *h.tableStore, Broker: name, Dial: h.dialKafka, ClusterID: clusterID, Lineage: lineage, Registry: openRegistry,
+		Store: *h.tableStore, Broker: name, Dial: h.dialForTables, ClusterID: clusterID, Lineage: lineage, Registry: openRegistry,
 		DefaultMaxLag: h.config.Kafka.TableMaxLag, SnapshotRetention: h.snapshotRetention(), Logger: h.logger, Registerer: h.registry,
 		CheckStore: guard.check, Produced: h.produceRequests,
 	}).Run)
@@ -115,6 +116,14 @@ func (p convertersOnly) ListTables(ctx context.Context, r *ops.ListTablesRequest
 		listed.Brokers = slices.DeleteFunc(listed.Brokers, func(broker string) bool { return !p.converts(broker) })
 	}
 	return listed, err
+}
+
+func (h *host) dialForTables() (net.Conn, error) {
+	kafka := h.kafka.Load()
+	if kafka == nil {
+		return nil, errNotRegistered
+	}
+	return kafka.DialForTables(), nil
 }
 
 func (h *host) produceRequests() (count uint64) {

@@ -69,7 +69,9 @@ const (
 	bucketIcebergTopics  bucket = 52 // topic id -> table id
 	bucketIcebergOffsets bucket = 53 // table id, partition -> TableOffset
 
-	bucketCount = 54
+	bucketIcebergErasures bucket = 54 // topic id, sequence number -> TopicErasure
+
+	bucketCount = 55
 )
 
 // bucketTable describes each bucket, and is the only place that spells their names.
@@ -151,6 +153,8 @@ var bucketTable = [bucketCount]struct {
 	bucketIcebergNames:   {name: "iceberg_names", late: true},
 	bucketIcebergTopics:  {name: "iceberg_topics", late: true},
 	bucketIcebergOffsets: {name: "iceberg_offsets", logical: true, late: true},
+
+	bucketIcebergErasures: {name: "iceberg_erasures", logical: true, late: true},
 }
 
 // metaKey is the one key of the buckets that have a single row, such as bucketMeta.

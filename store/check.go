@@ -110,6 +110,7 @@ func (c *checker) run() {
 	c.checkHolds()
 	c.checkSchemaIDs()
 	c.checkTables()
+	c.checkTopicErasures()
 	c.checkLogs()
 	c.checkInline()
 	c.checkBatches()

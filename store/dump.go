@@ -118,6 +118,8 @@ var dumpTable = [bucketCount]struct {
 	bucketIcebergNames:   {0, func(key []byte) values { return values{"name": string(key)} }, tableIDValues},
 	bucketIcebergTopics:  {topicKeySize, topicOfKey, tableIDValues},
 	bucketIcebergOffsets: {logKeySize, tableOffsetOfKey, tableOffsetValues},
+
+	bucketIcebergErasures: {erasureKeySize, erasureOfKey, topicErasureValues},
 }
 
 // dumpBlock calls row for each batch in a block.

@@ -42,6 +42,10 @@ type Table struct {
 	Erasures       []TableErasure
 	Missed         TableMissed
 	Glue           TableGlue
+	// CreatedLevel is the cluster's feature level when the table was created, or 0 if that was below 13.
+	CreatedLevel int64
+	// Superseded means that a later topic has taken TopicName.
+	Superseded bool
 }
 
 // TableMissed counts the rows of a table that are missing or incomplete.
@@ -62,7 +66,7 @@ type TableErasure struct {
 	RequestedAt int64
 	Columns     []string
 	Digests     string
-	// Ends are the high watermarks of the topic's partitions at that time, or nil if the topic was deleted.
+	// Ends are the high watermarks of the topic's partitions at that time, or nil if the topic was gone.
 	Ends []int64
 }
 
@@ -126,6 +130,18 @@ func (tx *ReadTx) Tables(after TableID, fn func(TableID, *Table) (bool, error)) 
 		}
 		return fn(TableID(key), &t)
 	})
+}
+
+// TablesOfTopicName returns the ids of the tables whose TopicName is name, including dropped tables. It scans all tables, but decodes
+// only the beginning of each row.
+func (tx *ReadTx) TablesOfTopicName(name string) (ids []TableID, _ error) {
+	err := tx.scan(bucketIcebergTables, nil, func(key, payload []byte) (bool, error) {
+		if len(key) == topicKeySize && string(topicNameOfTable(payload)) == name {
+			ids = append(ids, TableID(key))
+		}
+		return true, nil
+	})
+	return ids, err
 }
 
 // ReadTables returns the tables of a state file, under the same conditions as ReadFiles.

@@ -12,7 +12,8 @@ func appendTable(b []byte, t *Table) []byte {
 	b = appendInts(b, t.CreatedAt, t.EnabledAt, t.Version, t.CommittedAt, t.PurgeAt, t.Mark.Version, t.Mark.At)
 	b = appendInts(b, t.Totals.Rows, t.Totals.Files, t.Totals.Bytes, t.Totals.Undecoded)
 	b = appendUints(b, t.Mark.Index)
-	hasLevel12Fields := t.Glue != TableGlue{}
+	hasLevel13Fields := t.CreatedLevel != 0 || t.Superseded
+	hasLevel12Fields := t.Glue != TableGlue{} || hasLevel13Fields
 	hasLevel11Fields := t.Missed.Rows > 0 || hasLevel12Fields
 	if t.hasLevel10Fields() || hasLevel11Fields {
 		b = appendLevel10Fields(b, t)
@@ -23,7 +24,18 @@ func appendTable(b []byte, t *Table) []byte {
 	if hasLevel12Fields {
 		b = appendTableGlue(b, &t.Glue)
 	}
+	if hasLevel13Fields {
+		b = appendBool(appendInts(b, t.CreatedLevel), t.Superseded)
+	}
 	return b
+}
+
+// topicNameOfTable returns the TopicName in a payload of the table iceberg_tables, without copying it.
+func topicNameOfTable(payload []byte) []byte {
+	r := rowReader{buf: payload}
+	r.bytes(topicKeySize)
+	r.bytes(r.uint()) // the table's name
+	return r.bytes(r.uint())
 }
 
 func appendTableMissed(b []byte, m *TableMissed) []byte {
@@ -51,14 +63,18 @@ func appendLevel10Fields(b []byte, t *Table) []byte {
 	}
 	b = appendUints(b, uint64(len(t.Erasures)))
 	for _, e := range t.Erasures {
-		b = appendString(appendInts(b, e.RequestedAt), e.Digests)
-		b = appendUints(b, uint64(len(e.Columns)))
-		for _, path := range e.Columns {
-			b = appendString(b, path)
-		}
-		b = appendInts(appendUints(b, uint64(len(e.Ends))), e.Ends...)
+		b = appendTableErasure(b, &e)
 	}
 	return b
+}
+
+func appendTableErasure(b []byte, e *TableErasure) []byte {
+	b = appendString(appendInts(b, e.RequestedAt), e.Digests)
+	b = appendUints(b, uint64(len(e.Columns)))
+	for _, path := range e.Columns {
+		b = appendString(b, path)
+	}
+	return appendInts(appendUints(b, uint64(len(e.Ends))), e.Ends...)
 }
 
 func (r *rowReader) level10Fields(t *Table) {
@@ -67,15 +83,19 @@ func (r *rowReader) level10Fields(t *Table) {
 		*number = r.int()
 	}
 	for range r.count() {
-		e := TableErasure{RequestedAt: r.int(), Digests: r.string()}
-		for range r.count() {
-			e.Columns = append(e.Columns, r.string())
-		}
-		for range r.count() {
-			e.Ends = append(e.Ends, r.int())
-		}
-		t.Erasures = append(t.Erasures, e)
+		t.Erasures = append(t.Erasures, r.tableErasure())
 	}
+}
+
+func (r *rowReader) tableErasure() TableErasure {
+	e := TableErasure{RequestedAt: r.int(), Digests: r.string()}
+	for range r.count() {
+		e.Columns = append(e.Columns, r.string())
+	}
+	for range r.count() {
+		e.Ends = append(e.Ends, r.int())
+	}
+	return e
 }
 
 func (t *Table) level10Numbers() []*int64 {
@@ -115,6 +135,10 @@ func decodeTable(key, payload []byte) (t Table, _ error) {
 	}
 	if len(r.buf) > 0 {
 		t.Glue = r.tableGlue()
+	}
+	if len(r.buf) > 0 {
+		t.CreatedLevel = r.int()
+		t.Superseded = r.byte() == 1
 	}
 	return t, r.done(bucketIcebergTables, key)
 }
@@ -170,6 +194,10 @@ func tableValues(key, payload []byte) (values, error) {
 	}
 	if t.Glue != (TableGlue{}) {
 		v["glue"] = tableGlueValues(&t.Glue)
+	}
+	if t.CreatedLevel != 0 || t.Superseded {
+		v["created_level"] = t.CreatedLevel
+		v["superseded"] = t.Superseded
 	}
 	return v, err
 }

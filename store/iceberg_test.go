@@ -20,6 +20,25 @@ func sampleTables(t testing.TB, tx *WriteTx) {
 	read, _, err := tx.Table(TableID{7})
 	require.NoError(t, err)
 	require.Equal(t, table, read)
+	require.NoError(t, tx.PutTopicErasure(ErasureKey{TopicID{1}, 3}, &sampleErasure))
+}
+
+var sampleErasure = TopicErasure{
+	RequestedAt: 1, Columns: []string{"email"}, Digests: "0123456789abcdef", Ends: []int64{2, 3},
+	TableID: TableID{7}, Number: 4, Config: map[string]string{"table.mode": "upsert"},
+}
+
+func TestRowsKeepTheirFieldsOfLevel13(t *testing.T) {
+	table := Table{Name: "orders_old", TopicName: "orders", CreatedLevel: 13, Superseded: true}
+	payload := appendTable(nil, &table)
+	read, err := decodeTable(make([]byte, topicKeySize), payload)
+	require.NoError(t, err)
+	require.Equal(t, table, read)
+	require.Equal(t, "orders", string(topicNameOfTable(payload)))
+
+	erasure, err := decodeTopicErasure(make([]byte, erasureKeySize), appendTopicErasure(nil, &sampleErasure))
+	require.NoError(t, err)
+	require.Equal(t, sampleErasure, erasure)
 }
 
 func TestATableRowKeepsItsFieldsOfLevel10(t *testing.T) {

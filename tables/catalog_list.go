@@ -43,7 +43,7 @@ func (c *Catalog) listTables(r *http.Request, caller *access.Identity) (any, err
 	var names []string
 	for _, t := range listed.Tables {
 		// A table at version 0 has no commit yet, and therefore no metadata to load.
-		if t.Name > after && !isDropped(&t) && t.Version > 0 && c.guard.Allows(caller, access.Describe.Topic(t.TopicName)) {
+		if t.Name > after && !isDropped(&t) && t.Version > 0 && c.guard.Allows(caller, c.guard.OnTable(caller, access.Describe, &t)) {
 			names = append(names, t.Name)
 		}
 	}

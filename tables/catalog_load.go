@@ -45,7 +45,7 @@ func (c *Catalog) find(r *http.Request, caller *access.Identity, action string) 
 // authorize checks a permission on a table's topic. A denial also names the table, because the table's name may differ from the topic's
 // name.
 func (c *Catalog) authorize(caller *access.Identity, operation access.Operation, t *ops.TableInfo, action string) error {
-	return c.guard.AuthorizeRequest(caller, operation.Topic(t.TopicName), fmt.Sprintf("%s %q", action, t.Name))
+	return c.guard.AuthorizeRequest(caller, c.guard.OnTable(caller, operation, t), fmt.Sprintf("%s %q", action, t.Name))
 }
 
 func (c *Catalog) tableExists(r *http.Request, caller *access.Identity) (any, error) {

@@ -116,13 +116,14 @@ func (f *follower) nextOfRound(v *view) task {
 }
 
 // isUrgent reports whether a round is due regardless of the age of the pending records. A round is urgent if the table has no commit yet,
-// if the backlog is large enough to fill files, if an erasure waits for records in the backlog, or after a rewind.
+// if the backlog is large enough to fill files, if an erasure waits for records in the backlog, after a rewind, or if the topic is
+// deleted.
 func (f *follower) isUrgent(v *view) bool {
 	isNew := v.Version == 0
 	fillsFiles := v.backlog.Bytes >= 4*f.fileBytes
 	blocksErasure := v.Erased < v.Erasures && v.backlog.Since.UnixMilli() <= v.ErasureAt
 	hasLostRows := f.schedule.wasRewound // a rewind has removed rows that engines have already seen
-	return isNew || fillsFiles || blocksErasure || hasLostRows
+	return isNew || fillsFiles || blocksErasure || hasLostRows || v.Finishing
 }
 
 // dueIn returns the time until the next round. A round runs as late as the maximum lag allows, to keep snapshots and files few.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/cpnode/cpnode/api"
@@ -15,20 +16,10 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-const (
-	// maxTableName is the length at which the control plane cuts a topic's name, before it adds a suffix.
-	maxTableName = 200
-	// maxSuffixesTried bounds the search for the name that a table will get.
-	maxSuffixesTried = 20
-)
+// maxSuffixesTried bounds the search for the name that a table will get.
+const maxSuffixesTried = 20
 
 var tableSuffix = regexp.MustCompile(`^_[0-9]+$`)
-
-// plainTableName is the name that the control plane gives a topic's table if it is free.
-func plainTableName(topic string) string {
-	name := strings.NewReplacer(".", "_", "-", "_").Replace(strings.ToLower(topic))
-	return name[:min(len(name), maxTableName)]
-}
 
 // findTable returns nil if there is no such table, or it cannot be described.
 func findTable(ctx context.Context, plane Plane, r *ops.DescribeTableRequest) (*ops.DescribeTableResponse, error) {
@@ -39,13 +30,14 @@ func findTable(ctx context.Context, plane Plane, r *ops.DescribeTableRequest) (*
 	return t, nil
 }
 
-// TableNameWarnings says if a config that enables a topic's table leaves it with a suffix, because another table has the name. It may
-// be called before or after the change. Only afterwards does it notice another table that the user may not describe.
+// TableNameWarnings says if a config that enables a topic's table leaves it with a suffix, because another table has the name, or
+// renames the table of a deleted topic. It may be called before or after the change. Only afterwards does it notice another
+// table that the user may not describe.
 func TableNameWarnings(ctx context.Context, plane Plane, topic string, config map[string]string) []string {
 	if !topicconfig.TableEnable.Of(config) {
 		return nil
 	}
-	plain := plainTableName(topic)
+	plain := ops.PlainTableName(topic)
 	own, _ := findTable(ctx, plane, &ops.DescribeTableRequest{TopicName: topic})
 	if own != nil && !tableSuffix.MatchString(strings.TrimPrefix(own.Name, plain)) {
 		return nil
@@ -54,6 +46,11 @@ func TableNameWarnings(ctx context.Context, plane Plane, topic string, config ma
 	isHidden := own != nil && ops.HasCode(err, ops.Unauthorized)
 	if other == nil && !isHidden {
 		return nil
+	}
+	// OneColumnPerField shows that the cluster has feature level 13, at which the table of an earlier topic yields its name.
+	if own == nil && other.OneColumnPerField && (other.Superseded || other.TopicName == topic) {
+		return []string{fmt.Sprintf("topic %s gets the table name kafka.%s, so the table of the deleted topic %s is renamed; "+
+			"`cpnode table list` shows its new name", topic, plain, other.TopicName)}
 	}
 	var name string
 	if own != nil {
@@ -137,10 +134,11 @@ func freeTableName(ctx context.Context, plane Plane, plain string) string {
 	return plain + "_N"
 }
 
-// TableStaysWarnings say what the deletion of a topic means for its table. They also return the table's id, which is zero without one.
-func TableStaysWarnings(ctx context.Context, plane Plane, topic *ops.TopicInfo) (warnings []string, _ store.TableID) {
-	t, _ := findTable(ctx, plane, &ops.DescribeTableRequest{TopicName: topic.TopicName})
-	if t == nil || t.TopicID != topic.TopicID {
+// TableStaysWarnings say what the deletion of a topic means for its table. outlook is the result of DeletionOutlook. They also return the
+// table's id, which is zero without one.
+func TableStaysWarnings(ctx context.Context, plane Plane, topic *ops.TopicInfo, outlook string) (warnings []string, _ store.TableID) {
+	t := tableOfTopic(ctx, plane, topic)
+	if t == nil {
 		return nil, store.TableID{}
 	}
 	warnings = append(warnings, fmt.Sprintf("the table kafka.%s stays, with its rows; `cpnode table drop %[1]s` deletes it", t.Name))
@@ -148,13 +146,36 @@ func TableStaysWarnings(ctx context.Context, plane Plane, topic *ops.TopicInfo) 
 		warnings = append(warnings,
 			fmt.Sprintf("table.retention.ms=%d continues to drop the table's expired days, and cannot be changed without the topic", ms))
 	}
-	var lacking int64
+	var pending int64
 	for _, p := range t.Partitions {
-		lacking += p.PendingOffsets()
+		pending += p.PendingOffsets()
 	}
-	if lacking > 0 {
-		warnings = append(warnings,
-			fmt.Sprintf("the table is missing the last %s of the topic, and will not get them", words.Counted(lacking, "offset")))
+	// OneColumnPerField shows that the cluster has feature level 13, at which an active table reads from the trash.
+	finishes := t.State == ops.TableActive && t.OneColumnPerField && !strings.HasSuffix(outlook, Final)
+	if pending > 0 && !finishes { // a transaction's marker has an offset, but gives no row
+		warnings = append(warnings, fmt.Sprintf("this deletion drops up to %s: the table has not converted the topic's last records, "+
+			"and will not get them", words.Counted(pending, "row")))
 	}
 	return warnings, t.TableID
+}
+
+// tableOfTopic returns the table of a live or deleted topic, or nil if there is no such table or it cannot be described.
+func tableOfTopic(ctx context.Context, plane Plane, topic *ops.TopicInfo) *ops.DescribeTableResponse {
+	request := &ops.DescribeTableRequest{TopicName: topic.TopicName}
+	if topic.DeletedAt >= 0 { // a name finds only the table of a live topic
+		listed, err := plane.ListTables(ctx, &ops.ListTablesRequest{})
+		if err != nil {
+			return nil
+		}
+		i := slices.IndexFunc(listed.Tables, func(t ops.TableInfo) bool { return t.TopicID == topic.TopicID && t.PurgeAt == 0 })
+		if i < 0 {
+			return nil
+		}
+		request = &ops.DescribeTableRequest{TableID: listed.Tables[i].TableID}
+	}
+	t, _ := findTable(ctx, plane, request)
+	if t == nil || t.TopicID != topic.TopicID {
+		return nil
+	}
+	return t
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"bufio"
 	"encoding/json"
 	"errors"
@@ -107,6 +108,7 @@ func recordLevel(t *testing.T) {
 	proposeMoves(t, nodes)
 	proposeShares(t, nodes)
 	proposeTableMark(t, nodes)
+	proposeTableLife(t, nodes)
 	proposeSilence(t, nodes)
 	propose(t, nodes, &ops.UpdateArchive{State: store.ArchiveOwned, Claim: 1, Floor: 0})
 	proposeHolds(t, nodes, clock.Load())
@@ -468,6 +470,31 @@ func propose(t *testing.T, nodes []embeddedNode, w ops.Write) (answer any) {
 		return false
 	}, 30*time.Second, time.Millisecond)
 	return answer
+}
+
+// proposeTableLife erases from a table, deletes the topic, creates the topic again, and purges the first topic with its erasure.
+func proposeTableLife(t *testing.T, nodes []embeddedNode) {
+	first, second := store.TopicID{0xe1, 15: 1}, store.TopicID{0xe1, 15: 2}
+	create := func(id store.TopicID) {
+		topic := ops.CreateTopic{TopicID: id, TopicName: "twice", NumPartitions: 1, Config: map[string]string{"table.enable": "true"}}
+		propose(t, nodes, &ops.CreateTopicsRequest{Topics: []ops.CreateTopic{topic}})
+	}
+	create(first)
+	propose(t, nodes, &ops.CommitFileRequest{ObjectKey: "twice", FileSize: 100, Batches: []ops.CommitBatch{ops.PlainBatch(first, 0, 10).At(0, 100)}})
+	var table store.TableID
+	for _, n := range nodes { // at least the leader has applied the creation
+		_, err := n.View(t.Context(), raftnode.ReadOptions{Level: raftnode.Stale}, func(tx *store.ReadTx) error {
+			id, _, err := tx.TableOfTopic(first)
+			table = cmp.Or(table, id)
+			return err
+		})
+		require.NoError(t, err)
+	}
+	propose(t, nodes, &ops.EraseTableRowsRequest{TableID: table, Digests: make(ops.Bytes, 16)})
+	propose(t, nodes, &ops.DeleteTopicsRequest{TopicIDs: []store.TopicID{first}})
+	create(second)
+	propose(t, nodes, &ops.CommitTableRequest{TableID: table, Location: "s3://lake/twice", Metadata: "metadata/1", Ranges: []ops.TableRange{{To: 10}}})
+	propose(t, nodes, &ops.PurgeDeletedLogsRequest{})
 }
 
 // proposeTableMark finishes a rewrite, an erasure and some sweeps of the examples' table.

@@ -224,6 +224,7 @@ func (f *fetch) lookUpRows(partitions []*partition) {
 			f.reader.notifier.subscribe(p, ops.LogRef{TopicID: info.TopicID, Partition: p.index})
 			p.skipGap(f.epoch)
 			p.unsealed = info.Migration.Unsealed()
+			p.inTrash = info.PurgeAt != 0
 			p.isolation = f.isolation
 			cursors = append(cursors, &p.cursor)
 		}

@@ -32,6 +32,7 @@ type cursor struct {
 	maxBytes  int // the most that a response takes from it
 	isolation isolation
 	unsealed  bool // the log is a copy, whose source may have records beyond its end
+	inTrash   bool // the topic is in the trash; only the converter of tables resolves such a topic
 
 	code                    int16
 	highWatermark, logStart int64
@@ -136,6 +137,7 @@ func (r *Reader) query(ctx context.Context, cursors []*cursor, d rowLimits, opti
 			request.FetchMaxBytes = math.MaxInt32
 		}
 		for i, c := range some {
+			request.InTrash = request.InTrash || c.inTrash
 			request.Requests[i] = ops.FindBatches{TopicID: c.log.TopicID, Partition: c.log.Partition, StartingOffset: c.offset,
 				MaxPartitionFetchBytes: int32(min(max(int64(c.maxBytes), 1)+d.bytes, math.MaxInt32))}
 		}
@@ -153,7 +155,8 @@ func (r *Reader) query(ctx context.Context, cursors []*cursor, d rowLimits, opti
 
 // findBatches serves the stale lookups of fetches from the tails. Only fetches ask for the last stable offset.
 func (r *Reader) findBatches(ctx context.Context, request *ops.FindBatchesRequest, options []api.Option) (*ops.FindBatchesResponse, error) {
-	if r.tails != nil && len(options) > 0 && request.LastStable && request.FetchMaxBytes > 0 {
+	isLiveFetch := request.LastStable && request.FetchMaxBytes > 0 && !request.InTrash
+	if r.tails != nil && len(options) > 0 && isLiveFetch {
 		return r.tails.find(ctx, request)
 	}
 	return r.plane.FindBatches(ctx, request, options...)

@@ -179,7 +179,7 @@ func deleteTopic(ctx context.Context, s *session, in *topicDeletion) (*plan, err
 		return nil, err
 	}
 	magnitude := bits.Len64(uint64(topicadmin.ByteSize(t))) // an active topic grows constantly, but rarely doubles
-	tableWarnings, table := topicadmin.TableStaysWarnings(ctx, s.plane, &t.TopicInfo)
+	tableWarnings, table := topicadmin.TableStaysWarnings(ctx, s.plane, &t.TopicInfo, outlook)
 	// The user must confirm again if the topic, its Iceberg table, its partition count or its rough size changes, or if the deletion
 	// becomes permanent.
 	p := &plan{facts: []any{t.TopicID, table, t.Partitions, magnitude, strings.HasSuffix(outlook, topicadmin.Final)}}

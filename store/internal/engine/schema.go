@@ -15,7 +15,7 @@ import (
 )
 
 // MaxBuckets bounds Schema.Buckets, so that a Tx needs no allocation of its own.
-const MaxBuckets = 54
+const MaxBuckets = 55
 
 // Schema describes the tables that are stored in the engine.
 type Schema struct {

@@ -225,7 +225,7 @@ func (r *round) timestampOf(ctx context.Context, c *cursor, record *recordbatch.
 	}
 	response, err := r.Plane.FindBatches(ctx, &ops.FindBatchesRequest{
 		Requests:      []ops.FindBatches{{TopicID: r.Table.TopicID, Partition: c.Partition, StartingOffset: record.Offset}},
-		FetchMaxBytes: 1, MaxBatchesPerPartition: 1, Inline: true,
+		FetchMaxBytes: 1, MaxBatchesPerPartition: 1, Inline: true, InTrash: r.Table.Finishing,
 	}, api.Stale())
 	if err != nil {
 		return 0, err

@@ -88,7 +88,7 @@ func (u *upserts) overlap(ctx context.Context) ([]*cursor, error) {
 	var cursors []*cursor
 	var epochs []store.LeaderEpochs // of each cursor
 	for some := range slices.Chunk(partitions, fetchPartitions) {
-		request := &ops.ListOffsetsRequest{}
+		request := &ops.ListOffsetsRequest{InTrash: u.Table.Finishing}
 		for _, p := range some {
 			request.Requests = append(request.Requests,
 				ops.ListOffset{TopicID: u.Table.TopicID, Partition: p.Partition, Timestamp: oldest.timestampMs})

@@ -222,7 +222,7 @@ func (m *Model) act(t *topic, r updateMigration) string {
 		return m.noteProgress(t, r.Progress[0])
 	case r.Action == "end-revert" && c.Reverting && !t.anyLog(func(l *log) bool { return len(l.written()) > 0 }):
 		*c = migration{}
-		m.trashTopic(t.id, false)
+		m.trashTopic(t.id, false, m.cfg.UndeleteWindowMs)
 	case r.Action == "finish" && c.State == copyFlagged && !c.Reverting:
 		*c, m.changed = migration{}, true
 	default:

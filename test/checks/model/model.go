@@ -59,6 +59,7 @@ type Model struct {
 
 	shareClientsVersion int64
 	tables              map[topicID]*table
+	erasures            []topicErasure // never changed in place
 	highestSchemaID     natural
 
 	now     int64 // time of the current operation

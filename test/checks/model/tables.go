@@ -73,6 +73,10 @@ type tableRow struct {
 	ErasureAt   int64             `json:"erasure_at,omitempty"` // only in responses
 	Missed      *tableMissed      `json:"missed,omitempty"`
 	Glue        *tableGlue        `json:"glue,omitempty"` // only in responses
+
+	Finishing    bool `json:"finishing,omitempty"` // only in responses
+	Superseded   bool `json:"superseded,omitempty"`
+	CreatedLevel int  `json:"created_level,omitempty"`
 }
 
 type tableMissed struct {
@@ -134,15 +138,6 @@ func (m *Model) tableNamed(name string) *table {
 	return m.listedTable(func(x *table) bool { return x.Name == name })
 }
 
-func (m *Model) freeTableName(topicName string) string {
-	base := strings.NewReplacer(".", "_", "-", "_").Replace(strings.ToLower(topicName))
-	name := base
-	for suffix := 2; m.tableNamed(name) != nil; suffix++ {
-		name = fmt.Sprint(base, "_", suffix)
-	}
-	return name
-}
-
 // checkTableMode says whether the configs that a request leads to fit the topic's table, or the one that they create.
 func (m *Model) checkTableMode(r createTopic) string {
 	if m.topics[r.TopicID] == nil && r.FirstPartition == r.NumPartitions {
@@ -202,13 +197,17 @@ func (m *Model) configureTable(t *topic) {
 
 // addTable hashes the topic's id and the time for the table's id, and hashes that again while it is taken.
 func (m *Model) addTable(t *topic) *table {
-	x := &table{TopicID: t.id, TopicName: t.name, Name: m.freeTableName(t.name), offsets: map[partition]tableOffset{}}
+	x := &table{TopicID: t.id, TopicName: t.name, offsets: map[partition]tableOffset{}}
 	seed, _ := hex.DecodeString(strings.ReplaceAll(string(t.id), "-", ""))
 	seed = binary.BigEndian.AppendUint64(seed, uint64(m.now))
 	for x.ID == "" || m.tables[x.ID] != nil {
 		sum := sha256.Sum256(seed)
 		seed = sum[:16]
 		_ = x.ID.UnmarshalText(hex.AppendEncode(nil, seed)) // it has the length of an id
+	}
+	m.nameTable(x)
+	if m.cfg.FeatureLevel >= tableLifeLevel {
+		x.CreatedLevel = m.cfg.FeatureLevel
 	}
 	x.createdAt = m.now
 	x.Folder = fmt.Sprintf("%s-%x", t.name, seed)
@@ -238,7 +237,7 @@ func (m *Model) tableState(x *table) string {
 		return "purging"
 	case x.PurgeAt != 0:
 		return "dropped"
-	case t == nil || t.deletedAt != live:
+	case t == nil || (t.deletedAt != live && (t.purgeAt == 0 || !m.tableNeedsRecords(t))):
 		return "detached"
 	case x.enabledAt == 0:
 		return "paused"
@@ -251,6 +250,7 @@ func (m *Model) tableState(x *table) string {
 func (m *Model) tableRow(x *table) tableRow {
 	row := x.tableRow
 	row.State = m.tableState(x)
+	row.Finishing = row.State == "active" && m.topics[x.TopicID].deletedAt != live
 	if x.PurgeAt != 0 {
 		row.Problem = ""
 	}
@@ -285,6 +285,8 @@ type describedTable struct {
 
 	DeleteRetentionMs int64 `json:"delete_retention_ms,omitempty"`
 	CreatedAt         int64 `json:"created_at,omitempty"`
+	OneColumnPerField bool  `json:"one_column_per_field,omitempty"`
+	RemembersErasures bool  `json:"remembers_erasures,omitempty"`
 }
 
 type tablePartition struct {
@@ -309,7 +311,9 @@ func (m *Model) describeTable(r tableRef) (any, string) {
 		return describedTable{Error: notFound, tableRow: missing, Partitions: []tablePartition{}}, ""
 	}
 	described := describedTable{Error: noError, tableRow: m.tableRow(x), Partitions: []tablePartition{}}
+	described.OneColumnPerField = m.cfg.FeatureLevel >= tableLifeLevel
 	if x.PurgeAt == 0 && described.State != "detached" {
+		described.RemembersErasures = slices.ContainsFunc(m.erasures, func(e topicErasure) bool { return e.topic == x.TopicID })
 		logs := m.topics[x.TopicID].logs
 		explainsGaps := m.cfg.FeatureLevel >= tableColumnTypesLevel && x.Config["table.mode"] == "upsert"
 		if explainsGaps && x.Version == 0 {

@@ -98,7 +98,7 @@ func (m *Model) checkTableCommit(x *table, r *commitTable) string {
 		return invalidRequest
 	}
 	for _, added := range r.Ranges {
-		l := m.log(target{x.TopicID, added.Partition})
+		l := m.topics[x.TopicID].logs[added.Partition]
 		if l == nil || !r.fits(added, x, l) {
 			return staleVersion
 		}
@@ -199,14 +199,16 @@ func (m *Model) undeleteTable(r tableRef) (any, string) {
 	case m.tableOf(x.TopicID) != nil:
 		return tableResult{"DUPLICATE_RESOURCE"}, ""
 	}
+	isDerived := m.cfg.FeatureLevel >= tableLifeLevel && x.hasDerivedName()
 	if t := m.topics[x.TopicID]; t != nil {
 		if !keepsTableMode(x.Config, t.config) {
 			return tableResult{"INVALID_CONFIG"}, ""
 		}
 		x.TopicName = t.name
+		x.Superseded = x.Superseded && t.deletedAt != live
 	}
-	if m.tableNamed(x.Name) != nil {
-		x.Name = m.freeTableName(x.TopicName)
+	if m.tableNamed(x.Name) != nil || (isDerived && !x.Superseded) {
+		m.nameTable(x)
 	}
 	x.PurgeAt = 0
 	m.changed = true

@@ -49,14 +49,17 @@ func (m *Model) eraseTableRows(r eraseTableRows) (any, string) {
 		return tableResult{"POLICY_VIOLATION"}, ""
 	}
 	var ends []int64
-	if m.tableState(x) != "detached" {
-		logs := m.topics[x.TopicID].logs
+	if t := m.topics[x.TopicID]; t != nil && (t.deletedAt == live || (t.purgeAt != 0 && m.cfg.FeatureLevel >= tableLifeLevel)) {
+		logs := t.logs
 		for _, p := range slices.Sorted(maps.Keys(logs)) {
 			ends = append(ends, logs[p].highWatermark)
 		}
 	}
 	x.Erasures++
 	x.waiting = append(slices.Clip(x.waiting), tableErasure{x.Erasures, m.now, append([]string{}, r.Columns...), r.Digests, ends})
+	if e := (topicErasure{x.TopicID, ends}); m.cfg.FeatureLevel >= tableLifeLevel && !m.isObsolete(e) {
+		m.erasures = append(slices.Clip(m.erasures), e)
+	}
 	m.changed = true
 	return tableResult{noError}, ""
 }

@@ -180,6 +180,7 @@ func (m *Model) addTopic(id topicID, name string) *topic {
 	t := &topic{id: id, createdAt: m.now, name: name, origin: diskless, deletedAt: live, config: map[string]string{},
 		logs: map[partition]*log{}, parts: map[partition]*registration{}}
 	m.topics[id] = t
+	m.supersedeTables(t)
 	return t
 }
 
@@ -198,16 +199,20 @@ func (m *Model) deleteTopics(r deleteTopicsRequest) (any, string) {
 	var answer deleteTopicsAnswer
 	for _, id := range r.TopicIDs {
 		if t := m.topics[id]; t != nil && t.deletedAt == live {
-			t.deletedAt, t.finalAt = m.now, m.now
-			m.changed = true
-			answer.LogsDeleted += len(t.logs)
-			t.parts = map[partition]*registration{}
-			if len(t.logs) == 0 { // nothing to purge
-				delete(m.topics, id)
-			}
+			t.pruned = false
+			answer.LogsDeleted += m.trashTopic(id, false, 0).LogsDeleted
 		}
 	}
 	return answer, ""
+}
+
+func (m *Model) deleteTopic(t *topic) {
+	t.deletedAt, t.finalAt = m.now, m.now
+	m.changed = true
+	t.parts = map[partition]*registration{}
+	if len(t.logs) == 0 { // nothing to purge
+		delete(m.topics, t.id)
+	}
 }
 
 // listRequest holds the fields that all list requests share.

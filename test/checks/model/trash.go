@@ -37,7 +37,7 @@ func (m *Model) trashTopics(r trashRequest) (any, string) {
 		}
 		t := on.topics[id]
 		wasLive := t != nil && t.deletedAt == live
-		answer.Topics = append(answer.Topics, on.trashTopic(id, r.Now))
+		answer.Topics = append(answer.Topics, on.trashTopic(id, r.Now, m.cfg.UndeleteWindowMs))
 		if wasLive {
 			t.pruned = r.Pruned
 		}
@@ -45,7 +45,7 @@ func (m *Model) trashTopics(r trashRequest) (any, string) {
 	return answer, ""
 }
 
-func (m *Model) trashTopic(id topicID, now bool) trashedTopic {
+func (m *Model) trashTopic(id topicID, now bool, windowMs int64) trashedTopic {
 	t := m.topics[id]
 	if t == nil {
 		return trashedTopic{TopicID: id}
@@ -56,10 +56,10 @@ func (m *Model) trashTopic(id topicID, now bool) trashedTopic {
 		}
 		return trashedTopic{id, 0, t.purgeAt}
 	}
-	if !now && m.cfg.UndeleteWindowMs > 0 && len(t.parts) == 0 && len(t.logs) > 0 {
-		t.purgeAt = m.now + m.cfg.UndeleteWindowMs
+	if !now && (windowMs > 0 || m.tableNeedsRecords(t)) && len(t.parts) == 0 && len(t.logs) > 0 {
+		t.purgeAt = m.now + windowMs
 	}
-	m.deleteTopics(deleteTopicsRequest{[]topicID{id}})
+	m.deleteTopic(t)
 	return trashedTopic{id, len(t.logs), t.purgeAt}
 }
 
@@ -71,6 +71,9 @@ func (m *Model) releaseDue(limit natural) (more bool) {
 	for _, t := range m.trash() {
 		if t.purgeAt > m.now {
 			break
+		}
+		if m.tableNeedsRecords(t) {
+			continue
 		}
 		if limit > 0 && logs >= int(limit) {
 			return true
@@ -110,9 +113,7 @@ func (m *Model) undeleteTopic(r topicRef) (any, string) {
 		return undeleteAnswer{Error: code}, ""
 	}
 	t.name, t.deletedAt, t.purgeAt, m.changed = name, live, 0, true
-	if x := m.tableOf(t.id); x != nil {
-		x.TopicName = name
-	}
+	m.reattachTables(t)
 	return undeleteAnswer{noError, len(t.logs)}, ""
 }
 

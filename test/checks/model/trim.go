@@ -267,7 +267,7 @@ func (m *Model) purgeDeletedLogs(r purgeRequest) (any, string) {
 	due := m.releaseDue(r.MaxBatches)
 	window := m.deletedLogs()
 	window = window[:withinCap(len(window), r.MaxBatches)]
-	m.changed = len(window) > 0
+	m.changed = m.forgetErasures() || len(window) > 0
 	before := len(window)
 	window = slices.DeleteFunc(window, m.dropIfEmpty)
 	answer.Logs = before - len(window)

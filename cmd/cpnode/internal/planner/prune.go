@@ -141,7 +141,7 @@ func (p *plan) pruneTopic(ctx context.Context, t ops.TopicInfo) error {
 		return err
 	}
 	if _, isSet := t.Config[topicconfig.TableEnable.Name]; isSet {
-		warnings, _ := topicadmin.TableStaysWarnings(ctx, p.Client, &t)
+		warnings, _ := topicadmin.TableStaysWarnings(ctx, p.Client, &t, outlook)
 		output.WarnOfEach(p.Cmd, warnings)
 	}
 	p.add(actionDelete, "topic", t.TopicName, []string{outlook}, func() error { return topicadmin.Prune(ctx, p.Client, t.TopicID) })

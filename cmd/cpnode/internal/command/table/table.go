@@ -176,7 +176,7 @@ func dropCommand() *cobra.Command {
 		Long: `Removes a table from the catalog, and unsets table.enable on its topic. The topic
 keeps its records. For topic.undelete.window.ms (one day), cpnode table undelete
 restores the table. Its files are deleted about a day after that.`,
-		Example: "  cpnode table drop orders\n  cpnode table drop kafka.orders_2 --yes",
+		Example: "  cpnode table drop orders\n  cpnode table drop kafka.orders_old --yes",
 	}
 	yes := guard.AddYesFlag(c)
 	return connection.Command(c, func(ctx context.Context, s *connection.Session, args []string) error {

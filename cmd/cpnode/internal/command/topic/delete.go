@@ -27,7 +27,10 @@ during which a user with the permission alter on the cluster can restore it with
 cpnode topic undelete. The topic is then purged; see cpnode purge.
 
 Deletion is permanent with --now, and for a topic whose partitions are registered
-with brokers. The confirmation prompt states whether the deletion is permanent.`,
+with brokers. The confirmation prompt states whether the deletion is permanent.
+
+The topic's Iceberg table stays, and still gets the last records. A permanent
+deletion drops those rows instead, and the command states how many.`,
 		Example: "  cpnode topic delete orders\n  cpnode topic delete orders --now --yes",
 	}
 	yes := guard.AddYesFlag(c)
@@ -42,7 +45,7 @@ with brokers. The confirmation prompt states whether the deletion is permanent.`
 			return err
 		}
 		output.WarnOfEach(s.Cmd, topicadmin.SchemasWarnings(topic.TopicName))
-		tableWarnings, _ := topicadmin.TableStaysWarnings(ctx, s.Client, &topic.TopicInfo)
+		tableWarnings, _ := topicadmin.TableStaysWarnings(ctx, s.Client, &topic.TopicInfo, outlook)
 		output.WarnOfEach(s.Cmd, tableWarnings)
 		if err := guard.Confirm(s.Cmd, *yes, topicadmin.DeleteQuestion(topic)+" "+outlook); err != nil {
 			return err

@@ -163,7 +163,7 @@ func TableStaysWarnings(ctx context.Context, plane Plane, topic *ops.TopicInfo, 
 func tableOfTopic(ctx context.Context, plane Plane, topic *ops.TopicInfo) *ops.DescribeTableResponse {
 	request := &ops.DescribeTableRequest{TopicName: topic.TopicName}
 	if topic.DeletedAt >= 0 { // a name finds only the table of a live topic
-		listed, err := plane.ListTables(ctx, &ops.ListTablesRequest{})
+		listed, err := plane.ListTables(ctx, &ops.ListTablesRequest{}, api.Visible())
 		if err != nil {
 			return nil
 		}

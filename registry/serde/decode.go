@@ -108,7 +108,7 @@ func (e *entry) isOfOtherTopics(topic string) bool {
 	for _, use := range e.uses {
 		subjects = append(subjects, use.Subject)
 	}
-	return topic != "" && schemaframe.AreOfOtherTopics(subjects, topic, "")
+	return topic != "" && schemaframe.Key.AreOfOtherTopics(subjects, topic, "")
 }
 
 // describe prefers the subject that is named after the topic.

@@ -5,18 +5,35 @@ import (
 	"strings"
 )
 
-// LooksLikeLong reports whether a key could have been written by Kafka's LongSerializer, and begins like a key with a schema id.
-func LooksLikeLong(key []byte) bool {
+// LooksLikeLong reports whether a key or a value could have been written by Kafka's LongSerializer, and begins like a schema id.
+func LooksLikeLong(data []byte) bool {
 	const longBytes = 8
-	return len(key) == longBytes && key[0] == 0
+	return len(data) == longBytes && data[0] == 0
 }
 
-// AreOfOtherTopics reports whether a schema has subjects, and none of them can belong to the keys of this topic. record is the name of the
-// schema's record or message, or "" if that is unknown. A subject that is named only after its record may belong to any topic.
-func AreOfOtherTopics(subjects []string, topic, record string) bool {
+// Part is the key or the value of a record.
+type Part uint8
+
+// The parts of a record.
+const (
+	Key Part = iota
+	Value
+)
+
+var suffixes = [...]string{Key: "-key", Value: "-value"}
+
+// NamesPart reports whether a subject has the form of TopicNameStrategy.
+func NamesPart(subject string) bool {
+	return strings.HasSuffix(subject, suffixes[Key]) || strings.HasSuffix(subject, suffixes[Value])
+}
+
+// AreOfOtherTopics reports whether a schema has subjects, and none of them can belong to this part of a topic's records. record is the name
+// of the schema's record or message, or "" if that is unknown. A subject that is named only after its record may belong to any topic.
+func (p Part) AreOfOtherTopics(subjects []string, topic, record string) bool {
+	otherPart := suffixes[Value-p]
 	mayBeOwn := func(subject string) bool {
 		owner, isNamed := topicOf(subject, record)
-		return !isNamed || (owner == topic && !strings.HasSuffix(subject, "-value"))
+		return !isNamed || (owner == topic && !strings.HasSuffix(subject, otherPart))
 	}
 	return len(subjects) > 0 && !slices.ContainsFunc(subjects, mayBeOwn)
 }

@@ -21,7 +21,9 @@ func TestSubjectsOfAllThreeStrategiesBelongToTheirTopic(t *testing.T) {
 		"shop-orders-archive-key :.eu:old-key": true,
 	} {
 		for _, record := range []string{"shop.Key", ""} {
-			require.Equal(t, isForeign, AreOfOtherTopics(strings.Fields(subjects), "shop-orders", record), subjects)
+			require.Equal(t, isForeign, Key.AreOfOtherTopics(strings.Fields(subjects), "shop-orders", record), subjects)
+			ofValues := strings.NewReplacer("-key", "-value", "-value", "-key").Replace(subjects)
+			require.Equal(t, isForeign, Value.AreOfOtherTopics(strings.Fields(ofValues), "shop-orders", record), ofValues)
 		}
 	}
 }

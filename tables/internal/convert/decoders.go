@@ -2,12 +2,14 @@ package convert
 
 import (
 	"context"
+	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/cpnode/cpnode/internal/kafka/datum"
 	"github.com/cpnode/cpnode/internal/kafka/schemaframe"
 	"github.com/cpnode/cpnode/internal/kafka/topicconfig"
+	"github.com/cpnode/cpnode/store"
 	"github.com/cpnode/cpnode/tables/internal/columns"
 	"github.com/cpnode/cpnode/tables/internal/connect"
 	"github.com/cpnode/cpnode/tables/internal/declared"
@@ -32,9 +34,12 @@ type decoders struct {
 	inference                *infer.Inference
 	declarations             *declared.Field
 	hasRawKeys               bool
-	// keyTopics holds the original and current names of the table's topic. keyTopics is set if keys are decoded only with this topic's
-	// schemas.
-	keyTopics []string
+	table                    store.TableID
+	// topics holds the original and current names of the table's topic. topics is set if keys are decoded only with this topic's schemas.
+	topics []string
+	// isStrict marks a table that was created at strictLevel or later. checksValues means that values, too, are decoded only with this
+	// topic's schemas.
+	isStrict, checksValues bool
 }
 
 // newDecoders returns the decoders for a job's table, set up from the table's configs and schema. With the JSON format, type inference
@@ -51,8 +56,12 @@ func newDecoders(job *Job) *decoders {
 	d.declarations = job.Schema.Declarations(topicconfig.TableColumnTypes.Of(config))
 	d.hasRawKeys = HasRawKeys(config)
 	if job.Schema.KeyTopic != "" {
-		d.keyTopics = []string{job.Schema.KeyTopic, job.Table.TopicName} // an undeleted topic may have another name
+		d.topics = []string{job.Schema.KeyTopic, job.Table.TopicName} // an undeleted topic may have another name
 	}
+	d.table = job.Table.TableID
+	d.isStrict = job.Table.CreatedLevel >= strictLevel
+	// With table.value.subject, the user has stated that the values follow schemas of this registry.
+	d.checksValues = d.isStrict && d.topics != nil && d.named.subject == ""
 	if d.format == topicconfig.FormatJSON {
 		known, columnsLeft := job.Schema.OwnType()
 		d.inference = infer.New(known, columnsLeft, d.declarations)
@@ -83,10 +92,35 @@ func (d *decoders) ofValue(ctx context.Context, value []byte, headers []kgo.Reco
 		return decoding{}, nil
 	}
 	if frame, hasSchema := schemaframe.OfValue(value, headers); hasSchema && d.format != topicconfig.FormatRaw {
-		return d.find(ctx, d.valueSubject, &frame, len(value))
+		return d.ofFramed(ctx, &frame, value, headers)
 	}
 	return d.ofUnframed(ctx, value)
 }
+
+// ofFramed returns the decoding of a value that begins like a value with a schema id, or has a header with a schema id.
+func (d *decoders) ofFramed(ctx context.Context, frame *schemaframe.Frame, value []byte, headers []kgo.RecordHeader) (decoding, error) {
+	found, err := d.find(ctx, d.valueSubject, frame, len(value))
+	if err != nil || !d.checksValues || frame.GUID != "" { // a GUID means the same schema in all registries
+		return found, err
+	}
+	isForeign := false
+	if found.reader != nil {
+		isForeign, err = d.belongsToOtherTopics(ctx, schemaUse{schemaframe.Value, frame.ID}, found.reader.Type().Name, headers)
+	}
+	mayBeNumber := d.format == topicconfig.FormatBytes && !frame.IsInHeader() && schemaframe.LooksLikeLong(value)
+	switch {
+	case err != nil:
+		return decoding{}, err
+	case mayBeNumber && (isForeign || found.reader == nil):
+		return decoding{reader: plainBytes}, nil
+	case isForeign:
+		return decoding{schemaID: frame.ID, reason: fmt.Sprintf(foreignReason, frame.ID)}, nil
+	}
+	return found, nil
+}
+
+const foreignReason = "schema %d is registered only for other topics: if the topic has copies of their records, set table.value.subject " +
+	"to one of their subjects; if the id is from another registry, set table.schema.registry.client.file"
 
 // ofUnframed returns the decoding of a value without a schema id. The schema of table.value.subject applies, if the config is set.
 // Otherwise the table's format decides between text, bytes and JSON.

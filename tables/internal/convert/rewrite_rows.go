@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/cpnode/cpnode/internal/kafka/datum"
+	"github.com/cpnode/cpnode/internal/kafka/schemaframe"
 	"github.com/cpnode/cpnode/tables/internal/columns"
 )
 
@@ -98,7 +99,7 @@ func (w *rewriter) redecodingOf(ctx context.Context, stored *datum.Value, retire
 	switch {
 	case value == nil:
 		return redecoding{}, nil
-	case hasRaw:
+	case hasRaw || (w.isStrict && schemaframe.LooksLikeLong(value)): // such a value may have a schema that is trusted now
 		d, err = w.ofValue(ctx, value, storedHeaders(stored))
 	default:
 		d, err = w.ofUnframed(ctx, value)

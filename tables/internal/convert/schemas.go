@@ -22,15 +22,15 @@ type Registry struct {
 	client *serde.Client
 	own    Plane
 
-	mu      sync.Mutex
-	parsed  map[schemaKey]*format.Schema
-	ownKeys map[schemaKey]bool
+	mu     sync.Mutex
+	parsed map[schemaKey]*format.Schema
+	owned  map[ownerKey]bool
 }
 
 // NewRegistry returns a Registry without making any request. own is the cluster's control plane if the registry is the cluster's built-in
 // registry, and nil otherwise.
 func NewRegistry(client *serde.Client, own Plane) *Registry {
-	return &Registry{client: client, own: own, parsed: map[schemaKey]*format.Schema{}, ownKeys: map[schemaKey]bool{}}
+	return &Registry{client: client, own: own, parsed: map[schemaKey]*format.Schema{}, owned: map[ownerKey]bool{}}
 }
 
 // schemaKey identifies a schema. The key includes the subject, because each context of a registry has its own ids.
@@ -83,7 +83,7 @@ type lookups struct {
 	registry *Registry
 	schemas  map[schemaKey]lookup
 	readers  map[readerKey]datum.Reader
-	foreign  map[int]bool // whether the schemas of keys are registered only for other topics, by id
+	foreign  map[schemaUse][]string // the results of foreignSubjects
 	misses   int
 	listed   map[int]bool // all ids in the registry; nil until missesBeforeList is reached
 	// inTrash is the result of checkTrash before the first request. A later check would miss a topic that has just been undeleted.
@@ -96,7 +96,8 @@ type lookups struct {
 
 func newLookups(registry *Registry, table *columns.Schema) lookups {
 	return lookups{
-		registry: registry, schemas: map[schemaKey]lookup{}, readers: map[readerKey]datum.Reader{}, foreign: map[int]bool{},
+		registry: registry, schemas: map[schemaKey]lookup{}, readers: map[readerKey]datum.Reader{},
+		foreign:      map[schemaUse][]string{},
 		knowsConnect: !table.IsLegacy(), rules: connect.Rules{CapsScale: table.IsRevised},
 	}
 }

@@ -232,7 +232,7 @@ func (u *upserts) hashOf(key []byte, d decoding) (keyHash, *keyForm) {
 		u.hasNumericKeys = u.hasNumericKeys || schemaframe.LooksLikeLong(key)
 		return hashOfText(key), nil
 	}
-	return hashOfText(rowkey.Of(d.reader.Type(), &v)), u.keyForms.of(d.reader.Type(), &v)
+	return hashOfText(u.keyRule().Of(d.reader.Type(), &v)), u.keyForms.of(d.reader.Type(), &v)
 }
 
 // hashOfUndecoded returns the hash of a key without a reader. With the JSON format, the key is normalized first, unless the table treats
@@ -243,9 +243,17 @@ func (u *upserts) hashOfUndecoded(key []byte) keyHash {
 	}
 	u.hasNumericKeys = u.hasNumericKeys || schemaframe.LooksLikeLong(key)
 	if u.format == topicconfig.FormatJSON {
-		return hashOfText(rowkey.OfPlain(key))
+		return hashOfText(u.keyRule().OfPlain(key))
 	}
 	return hashOfText(key)
+}
+
+// keyRule returns how the table compares keys. The rule never changes, because the rows store the hashes.
+func (u *upserts) keyRule() rowkey.Rule {
+	if u.isStrict {
+		return rowkey.ByName
+	}
+	return rowkey.ByValue
 }
 
 func hashOfText(text []byte) keyHash {

@@ -12,6 +12,7 @@ import (
 	"github.com/cpnode/cpnode/tables/internal/declared"
 	"github.com/cpnode/cpnode/tables/internal/iceberg"
 	"github.com/cpnode/cpnode/tables/internal/missed"
+	"github.com/cpnode/cpnode/tables/internal/rowkey"
 )
 
 // When a database table's primary key or columns change, the database sends no events for the affected rows. An upsert table cannot apply
@@ -25,14 +26,14 @@ type keyForm struct {
 
 // continues reports whether a key of form k still has the same hash as under the earlier form, by the rules of package rowkey. The hash is
 // unchanged if all earlier fields remain and all added fields are null. A false result means that the source's primary key has changed.
-func (k *keyForm) continues(earlier *missed.Key) bool {
+func (k *keyForm) continues(earlier *missed.Key, rule rowkey.Rule) bool {
 	isWithin := func(some, all []string) bool {
 		return !slices.ContainsFunc(some, func(name string) bool { return !slices.Contains(all, name) })
 	}
 	switch {
 	case k.Schema != earlier.Schema: // a topic may have several kinds of keys
 		return true
-	case len(earlier.Fields) == 1: // the name of a key's only field does not affect the hash
+	case rule == rowkey.ByValue && len(earlier.Fields) == 1: // the name of a key's only field does not affect the hash
 		return isWithin(k.present, k.Fields[:1])
 	}
 	return isWithin(k.present, earlier.Fields) && isWithin(earlier.Fields, k.Fields)
@@ -124,7 +125,7 @@ func (u *upserts) recordChangedKey(result *Result, rows int64) {
 		ledger.Key = &u.changes[oldest].keyForm.Key
 	}
 	at := slices.IndexFunc(withForms, func(i int32) bool {
-		return !u.changes[i].keyForm.continues(ledger.Key) || u.isKeyedByAnotherColumn(i, ledger.Key)
+		return !u.changes[i].keyForm.continues(ledger.Key, u.keyRule()) || u.isKeyedByAnotherColumn(i, ledger.Key)
 	})
 	if at >= 0 && ledger.Rekeyed.Rows == 0 {
 		ledger.Rekeyed.Rows = rows

@@ -15,27 +15,41 @@ import (
 // Of returns the canonical text of a non-null value. Numbers have no trailing zeros in their fractions, and null fields are ignored. A
 // struct in which only the first field is set has the same text as the first field. For example, the long 7, the decimal 7.00 and the
 // struct {id: 7} all have the text 7, so they are the same key.
-func Of(t *datum.Type, v *datum.Value) []byte {
+func Of(t *datum.Type, v *datum.Value) []byte { return ByValue.Of(t, v) }
+
+// Rule decides whether the name of a struct's only field is part of the struct's text.
+type Rule bool
+
+const (
+	// ByValue gives {"user": 7}, {"order": 7} and 7 the same text. It is the rule of erasures, and of upsert tables that were created below
+	// feature level 13.
+	ByValue Rule = false
+	// ByName includes the names of all fields, at any depth.
+	ByName Rule = true
+)
+
+// Of is like the function Of, with the rule r.
+func (r Rule) Of(t *datum.Type, v *datum.Value) []byte {
 	switch t.Kind {
 	case datum.String, datum.Binary:
 		return v.Bytes
 	case datum.Decimal:
 		return trimFraction([]byte(datum.TextOf(t, v)))
 	case datum.Struct:
-		return join(membersOf(t, v))
+		return r.join(r.membersOf(t, v))
 	}
 	return []byte(datum.TextOf(t, v))
 }
 
 // WithNames is like Of for a struct, but includes the field's name even if only the first field is set. An erasure tries this form too,
 // because a request may give a key as a JSON object, such as {"id": 7}.
-func WithNames(t *datum.Type, v *datum.Value) []byte { return list(membersOf(t, v)) }
+func WithNames(t *datum.Type, v *datum.Value) []byte { return list(ByValue.membersOf(t, v)) }
 
 // membersOf returns the non-null fields of a struct, with their canonical texts.
-func membersOf(t *datum.Type, v *datum.Value) (members []member) {
+func (r Rule) membersOf(t *datum.Type, v *datum.Value) (members []member) {
 	for i, f := range t.Fields {
 		if v.Items[i].Present {
-			members = append(members, member{i, f.Name, Of(f.Type, &v.Items[i])})
+			members = append(members, member{i, f.Name, r.Of(f.Type, &v.Items[i])})
 		}
 	}
 	return members
@@ -46,27 +60,32 @@ func JSONWithNames(value []byte) []byte {
 	if !bytes.HasPrefix(value, []byte("{")) || !jsontext.Value(value).IsValid() {
 		return value
 	}
-	return list(nextMembers(jsontext.NewDecoder(bytes.NewBuffer(value)), 0))
+	return list(ByValue.nextMembers(jsontext.NewDecoder(bytes.NewBuffer(value)), 0))
 }
 
 // OfPlain is like Of for a key without a schema. Only an object is parsed as JSON, because keys such as 1.1 and 1.10 are usually text.
-func OfPlain(key []byte) []byte {
+func OfPlain(key []byte) []byte { return ByValue.OfPlain(key) }
+
+// OfPlain is like the function OfPlain, with the rule r.
+func (r Rule) OfPlain(key []byte) []byte {
 	if !bytes.HasPrefix(key, []byte("{")) {
 		return key
 	}
-	return OfJSON(key)
+	return r.ofJSON(key)
 }
 
 // OfJSON is like Of for a JSON value. Invalid JSON is returned unchanged.
-func OfJSON(value []byte) []byte {
+func OfJSON(value []byte) []byte { return ByValue.ofJSON(value) }
+
+func (r Rule) ofJSON(value []byte) []byte {
 	if !jsontext.Value(value).IsValid() {
 		return value
 	}
-	return next(jsontext.NewDecoder(bytes.NewBuffer(value)), 0)
+	return r.next(jsontext.NewDecoder(bytes.NewBuffer(value)), 0)
 }
 
 // next reads the next value from a decoder of valid JSON, and returns the value's canonical text.
-func next(d *jsontext.Decoder, depth int) []byte {
+func (r Rule) next(d *jsontext.Decoder, depth int) []byte {
 	if d.PeekKind() != '{' || depth == datum.MaxDepth {
 		value, _ := d.ReadValue()
 		switch value.Kind() {
@@ -78,16 +97,16 @@ func next(d *jsontext.Decoder, depth int) []byte {
 		}
 		return value
 	}
-	return join(nextMembers(d, depth))
+	return r.join(r.nextMembers(d, depth))
 }
 
 // nextMembers reads the next object from a decoder of valid JSON, and returns the non-null members with their canonical texts.
-func nextMembers(d *jsontext.Decoder, depth int) (members []member) {
+func (r Rule) nextMembers(d *jsontext.Decoder, depth int) (members []member) {
 	_, _ = d.ReadToken()
 	for i := 0; d.PeekKind() == '"'; i++ {
-		name := string(next(d, 0))
+		name := string(r.next(d, 0))
 		isNull := d.PeekKind() == 'n'
-		text := next(d, depth+1)
+		text := r.next(d, depth+1)
 		if !isNull {
 			members = append(members, member{i, name, text})
 		}
@@ -111,8 +130,8 @@ type member struct {
 }
 
 // join returns the canonical text of a struct with the given non-null members.
-func join(members []member) []byte {
-	if len(members) == 1 && members[0].position == 0 {
+func (r Rule) join(members []member) []byte {
+	if r == ByValue && len(members) == 1 && members[0].position == 0 {
 		return members[0].text
 	}
 	return list(members)

@@ -49,6 +49,7 @@ import (
 type Plane interface {
 	FindBatches(context.Context, *ops.FindBatchesRequest, ...api.Option) (*ops.FindBatchesResponse, error)
 	ListOffsets(context.Context, *ops.ListOffsetsRequest, ...api.Option) (*ops.ListOffsetsResponse, error)
+	GetTableErasures(context.Context, *ops.GetTableErasuresRequest, ...api.Option) (*ops.GetTableErasuresResponse, error)
 	ListTopics(context.Context, *ops.ListTopicsRequest, ...api.Option) (*ops.ListTopicsResponse, error)
 }
 
@@ -81,7 +82,8 @@ type round struct {
 	*Job
 	*decoders
 	*shapes
-	sink sink
+	sink   sink
+	erased erasedRecords
 }
 
 // sink turns the rows of a round into files.
@@ -112,6 +114,9 @@ func run(ctx context.Context, job *Job, cursors []*cursor) (*Result, error) {
 	defer conn.Close()
 	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
 	r := newRound(job)
+	if r.erased, err = loadErased(ctx, job); err != nil {
+		return nil, err
+	}
 	failure := r.read(ctx, conn, cursors, r.sink.isFull) // the records read before a failure are still committed
 	if errors.Is(failure, errAwaitsErasure) {
 		return nil, failure
@@ -156,9 +161,9 @@ func newRound(job *Job) *round {
 	d := newDecoders(job)
 	s := newShapes(job.Schema.WithDeclaredUnits(d.declarations), d)
 	if job.Schema.IsKeyed {
-		return &round{job, d, s, newUpserts(job, d, s)}
+		return &round{Job: job, decoders: d, shapes: s, sink: newUpserts(job, d, s)}
 	}
-	return &round{job, d, s, &days{Job: job, decoders: d, shapes: s, byDay: map[iceberg.Day]*day{}}}
+	return &round{Job: job, decoders: d, shapes: s, sink: &days{Job: job, decoders: d, shapes: s, byDay: map[iceberg.Day]*day{}}}
 }
 
 // cursorsOf returns a cursor for each partition that has new records. The longest-waiting partitions come first.
@@ -189,6 +194,12 @@ func (r *round) take(ctx context.Context, c *cursor, record *recordbatch.Entry) 
 	timestampMs, err := r.timestampOf(ctx, c, record)
 	if err != nil {
 		return err
+	}
+	switch isErased, err := r.erased.has(ctx, c.Partition, timestampMs, record); {
+	case err != nil || (isErased && !r.Schema.IsKeyed):
+		return err
+	case isErased:
+		record = &recordbatch.Entry{Offset: record.Offset, Key: record.Key, Headers: record.Headers, Tombstone: true}
 	}
 	key, err := r.ofKey(ctx, record.Key, record.Headers)
 	if err != nil {

@@ -40,7 +40,7 @@ func readTyped(t *testing.T, s *format.Schema, record []byte) (typ *datum.Type, 
 	var arena datum.Arena
 	v, err := reader.Read(record, &arena)
 	require.NoError(t, err)
-	return reader.Type(), string(datum.AppendJSON(nil, reader.Type(), &v)), arena.Loss
+	return reader.Type(), string(datum.AppendJSON(nil, reader.Type(), &v)), arena.Losses.String()
 }
 
 // typedField is the one field f of a record.

@@ -5,15 +5,14 @@ import (
 	"math"
 	"math/big"
 	"slices"
-	"strings"
 	"unicode/utf8"
 )
 
 // Arena makes values with few allocations, and checks them. A value that its type cannot hold becomes null, so that the rest of its
-// record stays usable, and Loss says why.
+// record stays usable, and Losses says why.
 type Arena struct {
-	// Loss describes the first parts of a record that its value lacks, each as: the field "name" and a reason. The caller clears it.
-	Loss string
+	// Losses lists the parts of a record that its value does not hold exactly. The caller clears it.
+	Losses Losses
 	// Count is the number of values since the last Reset.
 	Count int
 	// Budget bounds each record. The zero value stands for MaxBudget.
@@ -22,7 +21,6 @@ type Arena struct {
 	Spent Budget
 
 	values   []Value
-	lastLost string // the field that Loss names last
 	metering bool
 	left     Budget
 	exceeded error
@@ -49,21 +47,6 @@ func (a *Arena) Values(n int) []Value {
 	from := len(a.values)
 	a.values = a.values[:from+n]
 	return a.values[from : from+n : from+n]
-}
-
-// Lose records that a field's value is missing, and returns null.
-func (a *Arena) Lose(field, reason string) Value {
-	const maxLossBytes = 700
-	switch {
-	case a.Loss == "":
-	case field == a.lastLost || len(a.Loss) > maxLossBytes || strings.Contains(a.Loss, fmt.Sprintf("the field %.100q", field)):
-		return Value{}
-	default:
-		a.Loss += "; "
-	}
-	a.Loss += fmt.Sprintf("the field %.100q %s", field, reason)
-	a.lastLost = field
-	return Value{}
 }
 
 // Integer returns a value whose kind uses Int.

@@ -105,6 +105,9 @@ func empty(s *Schema) *Schema {
 // values to a column's type, and ignores Kafka Connect's types.
 func (s *Schema) IsLegacy() bool { return s.Generation == 0 }
 
+// hasOneColumnPerField reports whether the table follows the rules of feature level 13. A legacy table cannot until it is rewritten.
+func (s *Schema) hasOneColumnPerField() bool { return s.OneColumnPerField && !s.IsLegacy() }
+
 func (c *Column) clone() *Column {
 	copied := *c
 	copied.Children = nil

@@ -95,17 +95,14 @@ func (s *Schema) DeclaredTypes() map[int]string {
 	return types
 }
 
-// Convertible returns the ids of the columns for which a rewrite can convert the original value again. If the conversion to a column's type
-// rounds or rejects a value, the row keeps the original value in _kafka.other_fields. A rewrite can therefore repair the row once the user
-// has declared a better type. stored is the type of the rows in a data file.
-//
-// The result has the declared columns. It also has the double and decimal columns that the running rewrite replaces with a declared column,
-// because those columns may have rounded a number.
+// Convertible returns the ids of the columns for which a rewrite converts the original values in _kafka.other_fields again. stored is the
+// type of the rows in one file. The result has the declared columns, and the columns that the running rewrite replaces, because the new
+// type may hold what the old type has rounded or rejected.
 func (s *Schema) Convertible(stored *datum.Type) map[int]bool {
 	ids := map[int]bool{}
-	// isRedeclared means that a declared joiner replaces a column that encloses t.
-	var visit func(parent *Column, t *datum.Type, isRedeclared bool)
-	visit = func(parent *Column, t *datum.Type, isRedeclared bool) {
+	// isReplaced means that a joiner replaces a column that encloses t.
+	var visit func(parent *Column, t *datum.Type, isReplaced bool)
+	visit = func(parent *Column, t *datum.Type, isReplaced bool) {
 		positionOf := func(c *Column) int {
 			return slices.IndexFunc(t.Fields, func(f datum.Field) bool { return f.ColumnID == c.ID })
 		}
@@ -113,15 +110,18 @@ func (s *Schema) Convertible(stored *datum.Type) map[int]bool {
 			at := positionOf(c)
 			joiner := parent.joinerOf(c.ID)
 			hasReplacement := joiner >= 0 && positionOf(parent.Children[joiner]) >= 0
-			becomesDeclared := isRedeclared || (joiner >= 0 && parent.Children[joiner].IsDeclared())
-			switch {
 			// Skip c if the file does not have c, or if c is itself a joiner of the running rewrite. Also skip c if the file has c's joiner
 			// too: the joiner is then copied from its own stored value, and would not receive the original value.
-			case at < 0 || hasReplacement || parent.isJoining(c):
-			case c.IsDeclared() || (becomesDeclared && c.mayRound()):
+			if at < 0 || hasReplacement || parent.isJoining(c) {
+				continue
+			}
+			// Only a primitive or declared joiner can convert the JSON text of a whole struct or list.
+			takesText := joiner >= 0 && (parent.Children[joiner].IsLeaf() || parent.Children[joiner].IsDeclared())
+			if c.IsDeclared() || takesText || (isReplaced && c.IsLeaf()) {
 				ids[c.ID] = true
-			default:
-				visit(c, t.Fields[at].Type, becomesDeclared)
+			}
+			if !c.IsDeclared() {
+				visit(c, t.Fields[at].Type, isReplaced || joiner >= 0)
 			}
 		}
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/cpnode/cpnode/internal/kafka/datum"
 	"github.com/cpnode/cpnode/tables/internal/connect"
+	"github.com/cpnode/cpnode/tables/internal/declared"
 )
 
 // Evolve returns a schema that has a column for each field of row, a result of RowType, up to MaxColumns. The result is s if no change is
@@ -153,6 +154,10 @@ func (e *evolution) add(parent *Column, f *datum.Field, t *datum.Type, positions
 // create returns a new column with as many of f's nested fields as the column limit allows, or nil if none fits.
 func (e *evolution) create(f *datum.Field) *Column {
 	before := *e
+	// Fields whose names are data must not use up the capacity for a declared field or a built-in column.
+	if declared.Is(f.Type.Semantic) || f.Type == lossesType {
+		e.columnsLeft = max(e.columnsLeft, 1)
+	}
 	e.LastColumnID++
 	c := &Column{ID: e.LastColumnID, Name: f.Name, Source: f.Name, Kind: f.Type.Kind, Precision: f.Type.Precision, Scale: f.Type.Scale}
 	if !e.IsLegacy() {

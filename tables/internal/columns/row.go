@@ -32,6 +32,11 @@ const (
 	SourcePosition
 )
 
+// LossesName is the field of _kafka that lists a row's datum.Losses. A table gains the column at feature level 13, so its position varies.
+const LossesName = "losses"
+
+var lossesType = datum.Of(datum.JSON)
+
 // plainName is the field name for a record value that is not a struct.
 const plainName = "value"
 
@@ -95,6 +100,9 @@ func (s *Schema) RowType(key, value *datum.Type) *datum.Type {
 		kafka.Fields = kafka.Fields[:SchemaID]
 	case !s.IsKeyed:
 		kafka.Fields = kafka.Fields[:KeyHash]
+	}
+	if s.hasOneColumnPerField() {
+		kafka.Fields = append(kafka.Fields, datum.Field{Name: LossesName, Type: lossesType})
 	}
 	if key != nil {
 		kafka.Fields = append(kafka.Fields, datum.Field{Name: "decoded_key", Type: key})

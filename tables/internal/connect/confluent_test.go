@@ -36,7 +36,7 @@ func columnOf(t *testing.T, r datum.Reader, record []byte, column string) (*datu
 	var a datum.Arena
 	root, err := r.Read(record, &a)
 	require.NoError(t, err)
-	assert.Empty(t, a.Loss)
+	assert.Empty(t, a.Losses)
 	typ := r.Type()
 	v := &root
 	for _, name := range []string{"after", column} {

@@ -85,11 +85,11 @@ func TestEnvelopeFraming(t *testing.T) {
 		require.Error(t, err, record)
 	}
 	for tail, loss := range map[string]bool{"7 }\n": false, `7,"more":1}`: true} {
-		a.Loss = ""
+		a.Losses = nil
 		v, err := r.Read([]byte(head+tail), &a)
 		require.NoError(t, err)
 		assert.Equal(t, datum.Integer(7), v)
-		assert.Equal(t, loss, a.Loss != "")
+		assert.Equal(t, loss, len(a.Losses) > 0)
 	}
 }
 

@@ -2,7 +2,7 @@
 // JsonConverter. A type's semantic is the name of its logical type. docs/table-types.md lists the result for each type. A conversion
 // converts one non-null value. A node reads the JSON values of one schema within a JsonConverter record.
 //
-// A value that does not fit the table type exactly is rounded or becomes null. Arena.Lose reports such a loss in the arena's Loss, and
+// A value that does not fit the table type exactly is rounded or becomes null. Arena.Lose reports such a loss in the arena's Losses, and
 // returns null.
 package connect
 

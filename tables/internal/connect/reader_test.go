@@ -55,7 +55,7 @@ func readField(t *testing.T, r datum.Reader, record []byte) (*datum.Type, *datum
 	var a datum.Arena
 	v, err := r.Read(record, &a)
 	require.NoError(t, err)
-	return r.Type().Fields[0].Type, &v.Items[0], a.Loss
+	return r.Type().Fields[0].Type, &v.Items[0], a.Losses.String()
 }
 
 // plainReader returns the reader of the tables of release 0.5.0, and a matching record.
@@ -100,7 +100,7 @@ func checkFields(t *testing.T, typ format.Type, template string, fields []field)
 			require.NotNil(t, upgrade)
 			var a datum.Arena
 			upgraded := upgrade(&a, old)
-			f.check(t, typed, &upgraded, a.Loss)
+			f.check(t, typed, &upgraded, a.Losses.String())
 		})
 	}
 }
@@ -116,7 +116,7 @@ func TestAvroTimes(t *testing.T) {
 	zoned := debezium("string", "time.ZonedTimestamp")
 	checkFields(t, format.Avro, avroRecord, []field{
 		{debezium("int", "time.Date"), `20545`, "date", `"2026-04-02"`, ""},
-		{debezium("int", "time.Date"), `-2147472692`, "date", `null`, "years 1 to 9999"},
+		{debezium("int", "time.Date"), `-719163`, "date", `null`, "years 1 to 9999"},
 		{debezium("string", "time.Date"), `"today"`, "string", `"today"`, ""},
 		{`["null", ` + debezium("int", "time.Date") + `]`, `null`, "date", `null`, ""},
 		{debezium("int", "time.Time"), `3723400`, "string", `"01:02:03.4"`, ""},
@@ -125,12 +125,21 @@ func TestAvroTimes(t *testing.T) {
 		{debezium("long", "time.NanoTime"), `10000000001`, "string", `"00:00:10.000000001"`, ""},
 		{debezium("long", "time.Timestamp"), `-1`, "timestamp", `"1969-12-31T23:59:59.999"`, ""},
 		{debezium("long", "time.MicroTimestamp"), `1`, "timestamp", `"1970-01-01T00:00:00.000001"`, ""},
-		{debezium("long", "time.MicroTimestamp"), `9223372036825200000`, "timestamp", `null`, "years 1 to 9999"},
+		{debezium("long", "time.MicroTimestamp"), `9223372036825200000`, "timestamp", `"9999-12-31T23:59:59.999999"`, ""},
+		{debezium("long", "time.MicroTimestamp"), `253402300800000000`, "timestamp", `null`, "years 1 to 9999"},
+		{debezium("long", "time.Timestamp"), `-9223372036832400`, "timestamp", `"0001-01-01T00:00:00"`, ""},
+		{debezium("int", "time.Date"), `-2147472692`, "date", `"9999-12-31"`, ""},
+		{debezium("int", "time.Date"), `-2147472691`, "date", `"0001-01-01"`, ""},
+		{debezium("string", "time.IsoDate"), `"-5877611-06-21Z"`, "date", `"9999-12-31"`, ""},
+		{debezium("string", "time.IsoDate"), `"-5877611-06-22Z"`, "date", `"0001-01-01"`, ""},
+		{debezium("string", "time.IsoTimestamp"), `"+294247-01-10T04:00:25.2Z"`, "timestamp", `"9999-12-31T23:59:59.999999"`, ""},
 		{debezium("long", "time.NanoTimestamp"), `-1`, "timestamp", `"1969-12-31T23:59:59.999999"`, "rounded"},
-		{debezium("long", "time.NanoTimestamp"), `9223372036825200000`, "timestamp", `null`, "infinite"},
+		{debezium("long", "time.NanoTimestamp"), `-9223372036832400000`, "timestamp", `"0001-01-01T00:00:00"`, ""},
 		{zoned, `"2026-04-02T12:00:00.5+02:00"`, "timestamptz", `"2026-04-02T10:00:00.5Z"`, ""},
 		{zoned, `"2026-04-02T12:00:00.0000001Z"`, "timestamptz", `"2026-04-02T12:00:00Z"`, "rounded"},
-		{zoned, `"infinity"`, "timestamptz", `null`, "ISO 8601"},
+		{zoned, `"infinity"`, "timestamptz", `"9999-12-31T23:59:59.999999Z"`, ""},
+		{zoned, `"-infinity"`, "timestamptz", `"0001-01-01T00:00:00Z"`, ""},
+		{zoned, `"soon"`, "timestamptz", `null`, "ISO 8601"},
 		{debezium("string", "time.ZonedTime"), `"10:00:00Z"`, "string", `"10:00:00Z"`, ""},
 		{debezium("string", "time.IsoDate"), `"1969-12-31Z"`, "date", `"1969-12-31"`, ""},
 		{debezium("string", "time.IsoTime"), `"04:05:06.789Z"`, "string", `"04:05:06.789"`, ""},
@@ -282,9 +291,9 @@ func TestUpgrade(t *testing.T) {
 	wider := &datum.Type{Kind: datum.Decimal, Precision: 38, Scale: 4, Semantic: datum.ConnectDecimal}
 	var a datum.Arena
 	v := connect.Upgrade(datum.Of(datum.String), wider)(&a, new(datum.Bytes([]byte("5.00"))))
-	field{typ: "decimal(38,4)", read: `"5.0000"`}.check(t, wider, &v, a.Loss)
+	field{typ: "decimal(38,4)", read: `"5.0000"`}.check(t, wider, &v, a.Losses.String())
 	v = connect.Upgrade(datum.Of(datum.Double), wider)(&a, new(datum.Real(math.NaN())))
-	field{typ: "decimal(38,4)", read: `null`, loss: "not a finite number"}.check(t, wider, &v, a.Loss)
+	field{typ: "decimal(38,4)", read: `null`, loss: "not a finite number"}.check(t, wider, &v, a.Losses.String())
 
 	date := &datum.Type{Kind: datum.Date, Semantic: "io.debezium.time.Date"}
 	for _, pair := range [][2]*datum.Type{

@@ -10,10 +10,18 @@ import (
 	"github.com/cpnode/cpnode/internal/kafka/datum"
 )
 
-func date(a *datum.Arena, field string, v *datum.Value) datum.Value { return a.Date(field, v.Int) }
+func date(a *datum.Arena, field string, v *datum.Value) datum.Value {
+	if infinite := InfinityOfDays(v.Int); infinite.Present {
+		return DayOf(infinite)
+	}
+	return a.Date(field, v.Int)
+}
 
 func timestamp(unit time.Duration) conversion {
 	return func(a *datum.Arena, field string, v *datum.Value) datum.Value {
+		if infinite := InfinityOfCount(v.Int, unit); infinite.Present {
+			return infinite
+		}
 		return a.Time(field, v.Int, unit.Microseconds())
 	}
 }
@@ -22,12 +30,9 @@ func nanos(a *datum.Arena, field string, v *datum.Value) datum.Value {
 	return instant(a, field, time.Unix(0, v.Int))
 }
 
-// debeziumNanos converts a NanoTimestamp, and reports a loss for PostgreSQL's infinities. Debezium uses the same numbers for the infinities
-// in every unit, but only in nanoseconds do they look like valid times.
 func debeziumNanos(a *datum.Arena, field string, v *datum.Value) datum.Value {
-	const infinity, negativeInfinity = 9223372036825200000, -9223372036832400000
-	if v.Int >= infinity || v.Int <= negativeInfinity {
-		return a.Lose(field, "is infinite")
+	if infinite := InfinityOfCount(v.Int, time.Nanosecond); infinite.Present {
+		return infinite
 	}
 	return nanos(a, field, v)
 }
@@ -43,10 +48,13 @@ func instant(a *datum.Arena, field string, t time.Time) datum.Value {
 
 func isoTimestamp(a *datum.Arena, field string, v *datum.Value) datum.Value {
 	t, err := time.Parse(time.RFC3339Nano, string(v.Bytes))
-	if err != nil {
-		return a.Lose(field, "is not a time of ISO 8601 within the years 1 to 9999")
+	if err == nil {
+		return instant(a, field, t)
 	}
-	return instant(a, field, t)
+	if infinite := InfinityOfText(string(v.Bytes)); infinite.Present {
+		return infinite
+	}
+	return a.Lose(field, "is not a time of ISO 8601 within the years 1 to 9999")
 }
 
 // withoutZone removes the Z that Debezium appends to dates and times that have no zone.
@@ -54,10 +62,13 @@ func withoutZone(text []byte) []byte { return bytes.TrimSuffix(text, []byte("Z")
 
 func isoDate(a *datum.Arena, field string, v *datum.Value) datum.Value {
 	t, err := time.Parse(time.DateOnly, string(withoutZone(v.Bytes)))
-	if err != nil {
-		return a.Lose(field, "is not a date of ISO 8601 within the years 1 to 9999")
+	if err == nil {
+		return a.Date(field, t.UnixMicro()/datum.MicrosPerDay)
 	}
-	return a.Date(field, t.UnixMicro()/datum.MicrosPerDay)
+	if infinite := InfinityOfText(string(v.Bytes)); infinite.Present {
+		return DayOf(infinite)
+	}
+	return a.Lose(field, "is not a date of ISO 8601 within the years 1 to 9999")
 }
 
 func isoTime(_ *datum.Arena, _ string, v *datum.Value) datum.Value {

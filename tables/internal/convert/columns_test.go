@@ -188,10 +188,11 @@ func TestJSONBeyondTheLastColumnIsKept(t *testing.T) {
 func TestJSONIsReadAsProgramsWriteIt(t *testing.T) {
 	x := newTable(t, columns.New(), "json")
 	x.convertText("\uFEFF"+`{"n": 1}`, `{"n": 2, "s": "cut \ud83d"}`, `{"n": 3, "`+"\xff"+`": 0}`)
-	require.Equal(t, []any{int64(1), int64(2), nil}, x.column("n"))
+	require.Equal(t, []any{int64(1), int64(2), int64(3)}, x.column("n"))
 	require.Equal(t, []any{nil, "cut \uFFFD", nil}, x.column("s"))
 	require.Contains(t, x.kafka("error")[1], "half of a character")
-	require.Len(t, x.types(), 2)
+	require.Contains(t, x.kafka("error")[2], "is not UTF-8")
+	require.Len(t, x.types(), 3)
 }
 
 func TestARewriteDecodesTheRowsThatKeptTheirBytes(t *testing.T) {

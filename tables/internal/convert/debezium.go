@@ -119,7 +119,7 @@ func eventOfJSON(value []byte) (_ event, row []byte) {
 		Source  jsontext.Value `json:"source"`
 		Deleted jsontext.Value `json:"__deleted"`
 	}
-	if err := json.Unmarshal(value, &whole); err != nil {
+	if err := json.Unmarshal(value, &whole, lenient); err != nil {
 		return event{hasPlaceholders: hasJSONPlaceholders(value)}, value
 	}
 	hasRows := len(whole.Before)+len(whole.After) > 0
@@ -131,7 +131,7 @@ func eventOfJSON(value []byte) (_ event, row []byte) {
 		return event{hasPlaceholders: hasJSONPlaceholders(value)}, value
 	}
 	var source map[string]jsontext.Value
-	_ = json.Unmarshal(whole.Source, &source) // the source is known to be a valid object
+	_ = json.Unmarshal(whole.Source, &source, lenient) // the source is known to be a valid object
 	e := event{op: whole.Op, hasPlaceholders: hasJSONPlaceholders(whole.After)}
 	e.readSource(func(name string) string {
 		if source[name].Kind() == 'n' {

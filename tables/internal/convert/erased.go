@@ -132,6 +132,6 @@ func (g *erasureGroup) matches(ctx context.Context, r *row) (bool, error) {
 	r.schemaID = int32(value.schemaID)
 	g.arena.Reset()
 	decoded := r.decode(&g.arena)
-	decoded.Items[columns.Kafka].Items[columns.RawValue] = nullable(r.value)
-	return g.Match(r.shape.typ, &decoded, r.value), nil
+	decoded.value.Items[columns.Kafka].Items[columns.RawValue] = nullable(r.value)
+	return g.Match(r.shape.typ, &decoded.value, r.value), nil
 }

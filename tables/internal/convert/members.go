@@ -95,18 +95,26 @@ func layersOf(otherFields jsontext.Value) (all layers) {
 // nil if there are no members.
 func (l layers) text() (text []byte) {
 	for _, members := range slices.Backward(l) {
-		if len(members) == 0 {
-			continue
-		}
-		if text != nil {
+		if text != nil && len(members) > 0 {
 			members = append(slices.Clip(members), member{name: missed.EarlierMember, value: text})
 		}
-		text = []byte("{")
-		for _, m := range members {
-			text = append(datum.AppendQuoted(text, m.name), ':')
-			text = append(append(text, m.value...), ',')
+		if len(members) > 0 {
+			text = objectOf(members)
 		}
-		text[len(text)-1] = '}'
 	}
+	return text
+}
+
+// objectOf encodes members as a JSON object, or returns nil if there are none.
+func objectOf(members []member) []byte {
+	if len(members) == 0 {
+		return nil
+	}
+	text := []byte("{")
+	for _, m := range members {
+		text = append(datum.AppendQuoted(text, m.name), ':')
+		text = append(append(text, m.value...), ',')
+	}
+	text[len(text)-1] = '}'
 	return text
 }

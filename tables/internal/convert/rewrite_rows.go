@@ -1,7 +1,6 @@
 package convert
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"slices"
@@ -11,6 +10,7 @@ import (
 	"github.com/cpnode/cpnode/internal/kafka/datum"
 	"github.com/cpnode/cpnode/internal/kafka/schemaframe"
 	"github.com/cpnode/cpnode/tables/internal/columns"
+	"github.com/cpnode/cpnode/tables/internal/datafile"
 )
 
 // A rewrite decodes a row again if the row still has the whole record value: in a retired column, or in _kafka.value because of an error. A
@@ -84,7 +84,7 @@ func (w *rewriter) findShapes(ctx context.Context, f *storedFile) error {
 		if err != nil {
 			return f.damage(err)
 		}
-		f.redecoding[n], err = w.redecodingOf(ctx, &stored, retired, &arena)
+		f.redecoding[n], err = w.redecodingOf(ctx, &stored, datafile.TakeLosses(reader.Type, &stored), retired, &arena)
 	}
 	return err
 }
@@ -92,7 +92,9 @@ func (w *rewriter) findShapes(ctx context.Context, f *storedFile) error {
 // redecodingOf returns how to decode the raw record value that a stored row has kept, and passes plain JSON to type inference. The result
 // is the zero redecoding, which copies the row unchanged, if the row has no raw value or _kafka.value still cannot be decoded. retired has
 // the indexes of the columns for whole values without a schema.
-func (w *rewriter) redecodingOf(ctx context.Context, stored *datum.Value, retired []int, a *datum.Arena) (_ redecoding, err error) {
+func (w *rewriter) redecodingOf(
+	ctx context.Context, stored *datum.Value, losses datum.Losses, retired []int, a *datum.Arena,
+) (_ redecoding, err error) {
 	value := wholeValue(stored, retired)
 	hasRaw := stored.Items[columns.Kafka].Items[columns.RawValue].Present
 	var d decoding
@@ -105,7 +107,7 @@ func (w *rewriter) redecodingOf(ctx context.Context, stored *datum.Value, retire
 		d, err = w.ofUnframed(ctx, value)
 	}
 	// An upsert table decodes only plain JSON rows again, because any other raw value may be a whole Debezium envelope.
-	if w.Schema.IsKeyed && !isJSONRow(stored, d) {
+	if w.Schema.IsKeyed && !isJSONRow(losses, d) {
 		return redecoding{}, ignoringFull(err)
 	}
 	if hasRaw && (errors.Is(err, errFull) || !canRead(d, value, a)) { // the row keeps the fields that it has
@@ -118,11 +120,10 @@ func (w *rewriter) redecodingOf(ctx context.Context, stored *datum.Value, retire
 	return redecoding{w.shapes.of(nil, d.reader), int32(d.from), int32(d.schemaID)}, err
 }
 
-// isJSONRow reports whether _kafka.value holds an upsert table's row as plain JSON. The row is plain JSON only if the error is about single
-// fields. After any other error, the raw value may be a whole Debezium envelope, which must not be decoded as a row.
-func isJSONRow(stored *datum.Value, d decoding) bool {
-	isAboutFields := bytes.HasPrefix(stored.Items[columns.Kafka].Items[columns.Error].Bytes, []byte("the field "))
-	return d.reader == observed && isAboutFields
+// isJSONRow reports whether _kafka.value holds an upsert table's row as plain JSON. The row is plain JSON only if the losses are about
+// single fields. After any other loss, the raw value may be a whole Debezium envelope, which must not be decoded as a row.
+func isJSONRow(losses datum.Losses, d decoding) bool {
+	return d.reader == observed && len(losses) > 0 && losses[0].HasField() && losses[0].Cause != datum.Omitted
 }
 
 // ignoringFull returns nil for errFull, which here means that the limit on schema lookups was reached. The row is then copied without
@@ -160,7 +161,7 @@ func (c *rowCopier) add(stored *datum.Value, how redecoding) error {
 		c.failed-- // the row was already counted when it was first written
 	}
 	if how.shape == nil {
-		c.group.Add(c.misfits.restore(stored), stored, 0)
+		c.tryAdd(new(c.misfits.restore(stored)), 0)
 		return c.endRow(stored)
 	}
 	r := row{
@@ -173,32 +174,31 @@ func (c *rowCopier) add(stored *datum.Value, how redecoding) error {
 		return c.addInheritor(stored, &r)
 	}
 	before := c.arena.Count
-	v := r.redecode(stored, &c.arena)
-	// Add fails if the row would take too much memory. The value is then stored as raw bytes.
-	if !c.group.Add(c.typeOf(r.shape), &v, c.arena.Count-before) {
+	decoded := c.redecode(&r, stored)
+	if !c.tryAdd(&decoded, c.arena.Count-before) {
 		r.fallBackToRaw(errColumns)
-		v = r.redecode(stored, &c.arena)
-		c.group.Add(c.typeOf(r.shape), &v, 0)
+		decoded = c.redecode(&r, stored)
+		c.tryAdd(&decoded, 0)
 	}
-	return c.endRow(&v)
+	return c.endRow(&decoded.value)
 }
 
 // addInheritor decodes a stored row's raw JSON value that has placeholders. The fields with placeholders keep the stored row's values,
 // which the row inherited when it was first written. If the decoded row is too large, the stored row is written instead.
 func (c *rowCopier) addInheritor(stored *datum.Value, r *row) error {
-	earlier := &typedRow{value: datum.Nested(slices.Clone(stored.Items))}
-	earlier.value.Items[columns.Kafka].Items = slices.Clone(stored.Items[columns.Kafka].Items) // redecode modifies the stored items
-	earlier.typ = c.misfits.restore(&earlier.value)
+	copied := datum.Nested(slices.Clone(stored.Items))
+	copied.Items[columns.Kafka].Items = slices.Clone(stored.Items[columns.Kafka].Items) // redecode modifies the stored items
+	earlier := c.misfits.restore(&copied)
 	whole := r.value
 	var missing []string
 	r.value, missing = withoutPlaceholders(whole)
 	before := c.arena.Count
-	inheritor := &typedRow{c.typeOf(r.shape), r.redecode(stored, &c.arena)}
+	inheritor := c.redecode(r, stored)
 	inheritor.keepWhole(whole)
-	c.inheritance.fill(inheritor, missing, slices.Values([]*typedRow{earlier}))
-	if !c.group.Add(inheritor.typ, &inheritor.value, c.arena.Count-before) {
+	c.inheritance.fill(&inheritor, missing, slices.Values([]*typedRow{&earlier}))
+	if !c.tryAdd(&inheritor, c.arena.Count-before) {
 		inheritor = earlier
-		c.group.Add(inheritor.typ, &inheritor.value, 0)
+		c.tryAdd(&inheritor, 0)
 	}
 	return c.endRow(&inheritor.value)
 }
@@ -222,14 +222,14 @@ func (c *rowCopier) typeOf(s *shape) *datum.Type {
 }
 
 // redecode decodes the row's value again, and combines the result with the stored _timestamp and _kafka.
-func (r *row) redecode(stored *datum.Value, a *datum.Arena) datum.Value {
-	fields := a.Values(len(r.shape.typ.Fields))
+func (c *rowCopier) redecode(r *row, stored *datum.Value) typedRow {
+	fields := c.arena.Values(len(r.shape.typ.Fields))
 	copy(fields, stored.Items[:columns.Builtins])
 	kafka := fields[columns.Kafka].Items
 	// Clear _kafka.value, _kafka.error and _kafka.other_fields, which describe the earlier, failed decoding.
 	if kafka[columns.RawValue].Present {
 		clear(kafka[columns.RawValue : columns.OtherFields+1])
 	}
-	r.decodeInto(fields, a)
-	return datum.Nested(fields)
+	_, losses := r.decodeInto(fields, &c.arena)
+	return typedRow{c.typeOf(r.shape), datum.Nested(fields), losses}
 }

@@ -3,6 +3,7 @@ package convert
 import (
 	"errors"
 	"runtime"
+	"slices"
 	"strings"
 	"sync"
 
@@ -27,6 +28,7 @@ type row struct {
 	reason             string // why the value has no reader
 	leftOut            string // which parts of the record were too large to keep
 	isTombstone        bool
+	hasNoDocument      bool // the value is a Debezium update without the row
 }
 
 // rowBytes and headerBytes are the approximate memory overhead of a row and of a header.
@@ -97,16 +99,30 @@ func (e *encoder) encode(rows []row) (err error) {
 		r := rows[i]
 		e.setBudget(&r)
 		before := e.arena.Count
-		v := r.decode(&e.arena)
-		// The last argument of Add is the number of values in the row. Add reports false if the row is too large.
-		if !e.group.Add(r.shape.typ, &v, e.arena.Count-before) {
+		decoded := r.decode(&e.arena)
+		if !e.tryAdd(&decoded, e.arena.Count-before) {
 			r.fallBackToRaw(errColumns)
-			v = r.decode(&e.arena)
-			e.group.Add(r.shape.typ, &v, 0)
+			decoded = r.decode(&e.arena)
+			e.tryAdd(&decoded, 0)
 		}
-		err = e.endRow(&v)
+		err = e.endRow(&decoded.value)
 	}
 	return err
+}
+
+// typedRow is a new or stored row together with its type and its losses.
+type typedRow struct {
+	typ    *datum.Type
+	value  datum.Value
+	losses datum.Losses
+}
+
+func (r *typedRow) kafka(field int) *datum.Value { return &r.value.Items[columns.Kafka].Items[field] }
+
+// tryAdd adds a row to the row group, unless the row would take too much memory. size is the number of values in the row, or 0 to add
+// the row in any case.
+func (e *encoder) tryAdd(r *typedRow, size int) bool {
+	return e.group.Add(r.typ, &r.value, size, r.losses...)
 }
 
 // endRow must be called after each row is added to the row group. endRow counts rows with errors, and flushes the row group when needed.
@@ -145,7 +161,7 @@ func shortText(text string) []byte {
 func nullable(b []byte) datum.Value { return datum.Value{Present: b != nil, Bytes: b} }
 
 // decode returns the row as a value of its shape's type.
-func (r *row) decode(a *datum.Arena) datum.Value {
+func (r *row) decode(a *datum.Arena) typedRow {
 	fields := a.Values(len(r.shape.typ.Fields))
 	fields[columns.Timestamp] = datum.Integer(r.timestampMs * 1000)
 	kafka := a.Values(len(r.shape.typ.Fields[columns.Kafka].Type.Fields))
@@ -160,7 +176,7 @@ func (r *row) decode(a *datum.Arena) datum.Value {
 			kafka[len(kafka)-1] = key // _kafka.decoded_key is the last field
 		}
 	}
-	isDecoded := r.decodeInto(fields, a)
+	isDecoded, losses := r.decodeInto(fields, a)
 	if !r.shape.isLegacy {
 		kafka[columns.SchemaID] = datum.Value{Present: r.schemaID != 0, Int: int64(r.schemaID)}
 		kafka[columns.Tombstone] = datum.Bool(r.isTombstone)
@@ -170,42 +186,53 @@ func (r *row) decode(a *datum.Arena) datum.Value {
 			kafka[columns.SchemaName] = r.shape.name
 		}
 	}
-	return datum.Nested(fields)
+	return typedRow{r.shape.typ, datum.Nested(fields), losses}
 }
 
-// decodeInto decodes the record's value into a row whose _timestamp and _kafka are already set. If the columns cannot hold the whole value,
-// decodeInto sets _kafka.value and _kafka.error.
-func (r *row) decodeInto(fields []datum.Value, a *datum.Arena) (isDecoded bool) {
-	isDecoded, reason := r.decodeValue(fields[columns.Builtins:], a)
+// decodeInto decodes the record's value into a row whose _timestamp and _kafka are already set. The row keeps the raw value in
+// _kafka.value unless _kafka.other_fields has the original of each loss.
+func (r *row) decodeInto(fields []datum.Value, a *datum.Arena) (isDecoded bool, losses datum.Losses) {
 	if r.leftOut != "" {
-		reason = strings.TrimSuffix(r.leftOut+"; "+reason, "; ")
+		losses.Add(datum.Loss{Cause: datum.Undecoded, Reason: r.leftOut})
 	}
-	if reason != "" {
-		kafka := fields[columns.Kafka].Items
-		kafka[columns.RawValue] = nullable(r.value)
-		kafka[columns.Error] = datum.Bytes(shortText(reason))
+	a.Losses = nil
+	reason := r.reason
+	if r.shape.value != nil {
+		reason = r.decodeValue(fields[columns.Builtins:], a)
+		isDecoded = reason == ""
 	}
-	return isDecoded
+	switch {
+	case isDecoded:
+		losses.Add(a.Losses...)
+	case r.hasNoDocument:
+		losses.Add(datum.Loss{Cause: datum.NoDocument, Reason: missed.NoDocumentReason})
+	case reason != "":
+		losses.Add(datum.Loss{Cause: datum.Undecoded, Reason: reason})
+	}
+	if needsRawValue(losses) {
+		fields[columns.Kafka].Items[columns.RawValue] = nullable(r.value)
+	}
+	return isDecoded, losses
 }
 
-// decodeValue decodes the record's value into fields. reason is set if the fields do not hold the whole value.
-func (r *row) decodeValue(fields []datum.Value, a *datum.Arena) (isDecoded bool, reason string) {
-	if r.shape.value == nil {
-		return false, r.reason
-	}
-	a.Loss = ""
+func needsRawValue(losses datum.Losses) bool {
+	return slices.ContainsFunc(losses, func(loss datum.Loss) bool { return !loss.InOtherFields })
+}
+
+// decodeValue decodes the record's value into fields, or returns the reason why the value cannot be decoded.
+func (r *row) decodeValue(fields []datum.Value, a *datum.Arena) (reason string) {
 	value, err := a.Read(r.shape.value, r.value[r.valueFrom:])
 	switch {
 	case errors.Is(err, datum.ErrBudget):
-		return false, err.Error()
+		return err.Error()
 	case err != nil:
-		return false, "the value does not fit its schema: " + err.Error()
+		return "the value does not fit its schema: " + err.Error()
 	case r.shape.isStruct:
 		copy(fields, value.Items)
 	default:
 		fields[0] = value
 	}
-	return true, a.Loss
+	return ""
 }
 
 // headersOf returns a record's headers as the value of _kafka.headers, which is a list of key-value pairs.

@@ -231,7 +231,7 @@ func (l *lookups) reader(key readerKey, record []byte, message []int) (datum.Rea
 // logical types if l.knowsConnect is set. With key.fromJSON, the reader takes JSON, and first encodes the JSON with the schema.
 func (l *lookups) newReader(key readerKey, sample []byte, message []int) (reader datum.Reader, err error) {
 	if key.fromJSON {
-		sample, err = key.schema.Encode(sample, message)
+		sample, err = key.schema.Encode(new(datum.Arena).RepairJSON(sample), message)
 	}
 	if err == nil {
 		reader, err = key.schema.Reader(sample, message)

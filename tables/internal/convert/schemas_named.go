@@ -80,7 +80,7 @@ type transcoder struct {
 
 // Read encodes JSON text with the Avro or Protobuf schema, and decodes the result. The encoded bytes count against the arena's budget.
 func (t *transcoder) Read(text []byte, a *datum.Arena) (datum.Value, error) {
-	record, err := t.schema.Encode(text, t.message)
+	record, err := t.schema.Encode(a.RepairJSON(text), t.message)
 	a.Charge(0, len(record)) // the encoded record includes the schema's defaults
 	if errors.Is(err, datum.ErrBudget) {
 		a.Charge(0, format.MaxRecordBytes)

@@ -11,7 +11,6 @@ import (
 	"github.com/cpnode/cpnode/internal/kafka/schemaframe"
 	"github.com/cpnode/cpnode/internal/kafka/topicconfig"
 	"github.com/cpnode/cpnode/tables/internal/iceberg"
-	"github.com/cpnode/cpnode/tables/internal/missed"
 	"github.com/cpnode/cpnode/tables/internal/rowkey"
 )
 
@@ -128,7 +127,7 @@ func (u *upserts) add(_ context.Context, r row, key, value decoding) error {
 		r.headers = nil
 		value = decoding{}
 	case c.hasNoDocument:
-		r.reason = missed.NoDocumentReason
+		r.hasNoDocument = true
 		value = decoding{}
 	}
 	readable := r.value
@@ -225,9 +224,9 @@ func (u *upserts) hashOf(key []byte, d decoding) (keyHash, *keyForm) {
 		return u.hashOfUndecoded(key), nil
 	}
 	u.arena.Reset()
-	u.arena.Loss = ""
+	u.arena.Losses = nil
 	v, err := u.arena.Read(d.reader, key[d.from:])
-	isWhole := err == nil && v.Present && u.arena.Loss == ""
+	isWhole := err == nil && v.Present && len(u.arena.Losses) == 0
 	if !isWhole {
 		u.hasNumericKeys = u.hasNumericKeys || schemaframe.LooksLikeLong(key)
 		return hashOfText(key), nil

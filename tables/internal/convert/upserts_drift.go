@@ -93,7 +93,7 @@ func (k *keyForm) add(field string, isPresent bool) {
 
 // membersOf returns the members of a JSON object, or nil if the text is not a JSON object.
 func membersOf(text []byte) (members map[string]jsontext.Value) {
-	if err := json.Unmarshal(text, &members); err != nil {
+	if err := json.Unmarshal(text, &members, jsontext.AllowInvalidUTF8(true)); err != nil {
 		return nil
 	}
 	return members

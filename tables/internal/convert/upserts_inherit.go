@@ -2,7 +2,6 @@ package convert
 
 import (
 	"encoding/json/jsontext"
-	"fmt"
 	"iter"
 	"slices"
 	"strings"
@@ -10,20 +9,11 @@ import (
 	"github.com/cpnode/cpnode/internal/kafka/datum"
 	"github.com/cpnode/cpnode/tables/internal/columns"
 	"github.com/cpnode/cpnode/tables/internal/declared"
-	"github.com/cpnode/cpnode/tables/internal/missed"
 )
 
 // A row inherits the fields for which its record has Debezium's placeholder. If the earlier value still exists as plain JSON, the text
 // replaces the placeholder before the record is decoded. Otherwise the row copies everything that the earlier row stores for the field: the
-// values of the field's columns, the field's members of _kafka.other_fields, and the field's parts of _kafka.error.
-
-// typedRow is a new or stored row together with its type.
-type typedRow struct {
-	typ   *datum.Type
-	value datum.Value
-}
-
-func (r *typedRow) kafka(field int) *datum.Value { return &r.value.Items[columns.Kafka].Items[field] }
+// values of the field's columns, the field's members of _kafka.other_fields, and the field's losses.
 
 // otherFields returns the values without a column, from a stored row or from a decoded record.
 func (r *typedRow) otherFields() layers {
@@ -34,7 +24,7 @@ func (r *typedRow) otherFields() layers {
 }
 
 // clearPlaceholders makes the fields with a placeholder null, and returns their names. Decoding a placeholder as the field's type may have
-// reported a loss, such as rounding. Those messages are removed from _kafka.error, and _kafka.value is cleared if no other message remains.
+// reported a loss, such as rounding. Those losses are removed, and _kafka.value is cleared unless another loss needs the raw value.
 func (r *typedRow) clearPlaceholders() (missing []string) {
 	for at := columns.Builtins; at < len(r.value.Items); at++ {
 		if isPlaceholder(r.typ.Fields[at].Type, &r.value.Items[at]) {
@@ -42,12 +32,10 @@ func (r *typedRow) clearPlaceholders() (missing []string) {
 			r.value.Items[at] = datum.Value{}
 		}
 	}
-	if failure := r.kafka(columns.Error); failure.Present && len(missing) > 0 { // a rounded placeholder is no loss
-		rest := missed.WithoutLosses(failure.Bytes, missing)
-		*failure = datum.Value{Present: len(rest) > 0, Bytes: rest}
-		if !failure.Present {
-			*r.kafka(columns.RawValue) = datum.Value{}
-		}
+	count := len(r.losses)
+	r.losses = slices.DeleteFunc(r.losses, func(loss datum.Loss) bool { return loss.HasField() && slices.Contains(missing, loss.Path) })
+	if len(r.losses) < count && !needsRawValue(r.losses) {
+		*r.kafka(columns.RawValue) = datum.Value{}
 	}
 	return missing
 }
@@ -137,7 +125,7 @@ func (u *upserts) earlierRows(i int32, stored *typedRow) iter.Seq[*typedRow] {
 				r.value, _ = withoutPlaceholders(r.value)
 			}
 			var arena datum.Arena // a separate arena, because a key may have many records
-			if !yield(&typedRow{r.shape.typ, r.decode(&arena)}) {
+			if !yield(new(r.decode(&arena))) {
 				return
 			}
 		}
@@ -158,7 +146,7 @@ func newInheritance(schema *columns.Schema) *inheritance {
 }
 
 // fill copies each missing field into a row from the first earlier row that has the field. missing names the fields that had a placeholder.
-// The row's _kafka.error reports the fields that no earlier row has.
+// The row's losses report the fields that no earlier row has.
 func (h *inheritance) fill(row *typedRow, missing []string, earlierRows iter.Seq[*typedRow]) {
 	if len(missing) == 0 {
 		return
@@ -174,28 +162,19 @@ func (h *inheritance) fill(row *typedRow, missing []string, earlierRows iter.Seq
 		}
 	}
 	*row.kafka(columns.OtherFields) = nullable(inherited.otherFields.text())
-	var reasons []string
+	var losses datum.Losses
 	for _, name := range missing {
-		reasons = append(reasons, fmt.Sprintf(missed.OmittedPrefix+"the field %.100q, and the table has no earlier value of it", name))
+		losses.Add(datum.Loss{Path: name, Cause: datum.Omitted, Reason: "and the table has no earlier value of it"})
 	}
-	failure := row.kafka(columns.Error)
-	if failure.Present {
-		reasons = append(reasons, string(failure.Bytes))
-	}
-	for _, loss := range inherited.losses {
-		if !slices.ContainsFunc(reasons, func(reason string) bool { return strings.Contains(reason, loss) }) {
-			reasons = append(reasons, loss)
-		}
-	}
-	if len(reasons) > 0 {
-		*failure = datum.Bytes(shortText(strings.Join(reasons, "; ")))
-	}
+	losses.Add(row.losses...)
+	losses.Add(inherited.losses...)
+	row.losses = losses
 }
 
 // remainder is what a row inherits in addition to column values.
 type remainder struct {
 	otherFields layers
-	losses      []string // parts of _kafka.error
+	losses      datum.Losses
 }
 
 type transferKey struct {
@@ -265,8 +244,8 @@ func (t *transfer) isNamed(name string) bool {
 }
 
 // apply copies the inherited field from earlier to row, and reports whether earlier has the field. If not, apply changes nothing.
-// otherFields is the earlier row's _kafka.other_fields. The field's members from there, and the field's messages in _kafka.error, are added
-// to inherited.
+// otherFields is the earlier row's _kafka.other_fields. The field's members from there, and the field's losses, are added to
+// inherited.
 func (t *transfer) apply(row, earlier *typedRow, otherFields layers, inherited *remainder) (hasField bool) {
 	for depth, members := range otherFields {
 		if depth == len(inherited.otherFields) {
@@ -292,12 +271,16 @@ func (t *transfer) apply(row, earlier *typedRow, otherFields layers, inherited *
 	for i, at := range t.kept {
 		items[i] = row.value.Items[at]
 	}
-	*row = typedRow{t.typ, datum.Nested(items)}
-	inherited.losses = append(inherited.losses, missed.Losses(earlier.kafka(columns.Error).Bytes, t.contains)...)
+	*row = typedRow{t.typ, datum.Nested(items), row.losses}
+	for _, loss := range earlier.losses {
+		if loss.HasField() && loss.Cause != datum.Omitted && t.contains(loss.Path) {
+			inherited.losses.Add(loss)
+		}
+	}
 	return true
 }
 
-// contains reports whether a name in _kafka.error refers to the field or to a part of the field. The name is a path or a path's last
+// contains reports whether the path of a loss refers to the field or to a part of the field. The name is a path or a path's last
 // element.
 func (t *transfer) contains(name string) bool {
 	first, _, _ := strings.Cut(name, ".")

@@ -56,8 +56,7 @@ func (w *rowWriter) writeInheritors(ctx context.Context, f *keyedFile) error {
 		if originals == nil {
 			originals = newMisfits(w.Schema, stored.Type)
 		}
-		typ := originals.restore(&stored.Value)
-		return w.write(ctx, f.inheritors[stored.Position], &typedRow{typ, stored.Value})
+		return w.write(ctx, f.inheritors[stored.Position], new(originals.restore(&stored.Value)))
 	})
 }
 
@@ -94,12 +93,12 @@ func (w *rowWriter) write(ctx context.Context, i int32, stored *typedRow) error 
 		row.keepWhole(whole)
 		w.inheritance.fill(&row, append(missing, row.clearPlaceholders()...), w.earlierRows(i, stored))
 	}
-	// Add fails if the row would take too much memory. The value is then stored as raw bytes.
-	if !w.encoder.group.Add(row.typ, &row.value, w.encoder.arena.Count-before) {
+	// tryAdd fails if the row would take too much memory. The value is then stored as raw bytes.
+	if !w.encoder.tryAdd(&row, w.encoder.arena.Count-before) {
 		r.fallBackToRaw(errColumns)
 		r.value = whole
 		row = w.decode(&r, c)
-		w.encoder.group.Add(row.typ, &row.value, 0)
+		w.encoder.tryAdd(&row, 0)
 	}
 	if err := w.encoder.endRow(&row.value); err != nil || w.encoder.group.Added().Bytes < groupBytes {
 		return err
@@ -109,11 +108,11 @@ func (w *rowWriter) write(ctx context.Context, i int32, stored *typedRow) error 
 
 // decode decodes a record, and adds the key hash and the source position to the _kafka column.
 func (w *rowWriter) decode(r *row, c *change) typedRow {
-	v := r.decode(&w.encoder.arena)
-	kafka := v.Items[columns.Kafka].Items
+	decoded := r.decode(&w.encoder.arena)
+	kafka := decoded.value.Items[columns.Kafka].Items
 	kafka[columns.KeyHash] = datum.Bytes(c.hash[:])
 	kafka[columns.SourcePosition] = datum.Value{Present: c.position != 0, Int: c.position}
-	return typedRow{r.shape.typ, v}
+	return decoded
 }
 
 // endGroup commits the current row group, and uploads the file if the file is full or isLast is set.

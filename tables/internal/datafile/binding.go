@@ -36,7 +36,7 @@ type source struct {
 func bind(schema *columns.Schema, n *node, t *datum.Type) *binding {
 	b := &binding{node: n, typ: t}
 	if n.IsLeaf() || n.IsDeclared() {
-		b.cast = n.CastFrom(n.fieldPath(), t)
+		b.cast = n.CastFrom(n.nameInLosses(schema), t)
 		b.partial = b.cast != nil
 	}
 	if n.IsLeaf() {
@@ -52,6 +52,12 @@ func bind(schema *columns.Schema, n *node, t *datum.Type) *binding {
 		part := bindPart(schema, n.children[at], t, fields)
 		for _, field := range fields { // if the joiner cannot hold the field, no column stores the field after the rewrite
 			b.lasting[field] = nil
+		}
+		if n.children[at].holdsLosses() { // addLosses writes the cells of this column
+			for _, field := range fields {
+				b.lasting[field] = part
+			}
+			continue
 		}
 		if len(part) == 0 {
 			b.absent = append(b.absent, n.children[at].leaves...)

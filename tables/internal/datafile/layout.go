@@ -26,6 +26,7 @@ type Layout struct {
 	parquet *parquet.Schema
 	root    *node
 	leaves  []*node // the primitive columns, by Parquet column index
+	losses  *node   // _kafka.losses, or nil
 	// keepsLineage means that the lineage columns follow the leaves.
 	keepsLineage bool
 }
@@ -59,6 +60,9 @@ func (l *Layout) place(n *node) {
 		leaf, _ := l.parquet.Lookup(n.path...)
 		n.leaves = []int{leaf.ColumnIndex}
 		l.leaves[leaf.ColumnIndex] = n
+	}
+	if n.holdsLosses() {
+		l.losses = n
 	}
 	displaced := n.Displaced()
 	var respelled map[int][]int

@@ -4,17 +4,8 @@ import (
 	"slices"
 
 	"github.com/cpnode/cpnode/internal/kafka/datum"
-	"github.com/cpnode/cpnode/tables/internal/columns"
 	"github.com/cpnode/cpnode/tables/internal/missed"
 )
-
-// countMissed adds a row to the tally if queries would miss some of the row's values (see package missed). The row's _kafka fields must
-// already have their final values.
-func (b *binding) countMissed(row *datum.Value, tally *missed.Tally) {
-	b.recordMisses(row, tally, false)
-	kafka := row.Items[columns.Kafka].Items
-	tally.EndRow(kafka[columns.Error].Bytes, kafka[columns.OtherFields].Bytes)
-}
 
 // MissCounter returns a function that adds a stored row of type t to the tally, based on which columns hold the row's values. The rows need
 // only the columns of the fields with several spellings, _timestamp, and any part of _kafka. The resulting tally is therefore accurate only

@@ -2,19 +2,17 @@ package datafile
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/cpnode/cpnode/internal/kafka/datum"
 	"github.com/cpnode/cpnode/tables/internal/columns"
 	"github.com/cpnode/cpnode/tables/internal/missed"
 )
 
-// keepRest stores the parts of a row that the columns do not hold in the row's _kafka.other_fields. If a column holds a value inexactly or
-// cannot hold the value, keepRest also reports the loss in _kafka.error.
-func (b *binding) keepRest(row *datum.Value) {
-	var losses datum.Arena
+// keepRest stores the parts of a row that the columns do not hold in the row's _kafka.other_fields. The result lists the values that a column
+// holds inexactly or cannot hold.
+func (b *binding) keepRest(row *datum.Value) (losses datum.Losses) {
 	if !b.hasRest(row, &losses) {
-		return
+		return nil
 	}
 	kafka := row.Items[columns.Kafka].Items
 	rest := b.appendRest(nil, row)
@@ -24,9 +22,7 @@ func (b *binding) keepRest(row *datum.Value) {
 		rest = append(append(rest, earlier.Bytes...), '}')
 	}
 	kafka[columns.OtherFields] = datum.Bytes(rest)
-	if losses.Loss != "" {
-		kafka[columns.Error] = datum.Bytes([]byte(withLoss(string(kafka[columns.Error].Bytes), losses.Loss+missed.InOtherFields)))
-	}
+	return losses
 }
 
 // withNamesOfColumns returns the binding's type, with each renamed field under the original name, which is the column's Source. Rewrites
@@ -67,16 +63,19 @@ func (b *binding) holderOf(v *datum.Value, i int) *binding {
 	return nil
 }
 
-// hasRest reports whether the columns fail to hold any part of v exactly. The first conversion losses are added to losses.Loss.
-func (b *binding) hasRest(v *datum.Value, losses *datum.Arena) (found bool) {
+// hasRest reports whether the columns fail to hold any part of v exactly. The losses of conversions are added to losses.
+func (b *binding) hasRest(v *datum.Value, losses *datum.Losses) (found bool) {
 	if !b.partial || !v.Present {
 		return false
 	}
 	if b.cast != nil {
 		var own datum.Arena
 		b.cast(&own, v)
-		losses.Loss = withLoss(losses.Loss, own.Loss)
-		return own.Loss != ""
+		for _, loss := range own.Losses {
+			loss.InOtherFields = true
+			losses.Add(loss)
+		}
+		return len(own.Losses) > 0
 	}
 	for i := range v.Items {
 		if !v.Items[i].Present {
@@ -89,15 +88,6 @@ func (b *binding) hasRest(v *datum.Value, losses *datum.Arena) (found bool) {
 	return found
 }
 
-// withLoss appends a loss to a semicolon-separated list, unless the loss is already listed or the list is too long.
-func withLoss(losses, loss string) string {
-	const maxBytes = 700
-	if len(losses) > maxBytes || strings.Contains(losses, loss) {
-		return losses
-	}
-	return strings.TrimPrefix(losses+"; "+loss, "; ")
-}
-
 // appendRest appends, as JSON, the parts of a value that the columns do not hold exactly. The other elements of a list are written as null.
 func (b *binding) appendRest(text []byte, v *datum.Value) []byte {
 	if b.cast != nil {
@@ -108,7 +98,7 @@ func (b *binding) appendRest(text []byte, v *datum.Value) []byte {
 		switch {
 		case item.Present && holder == nil:
 			return datum.AppendPresent(text, b.typ.Fields[field].Type, item)
-		case item.Present && holder.hasRest(item, &datum.Arena{}):
+		case item.Present && holder.hasRest(item, new(datum.Losses)):
 			return holder.appendRest(text, item)
 		case b.Kind == datum.List:
 			return append(text, "null"...)

@@ -4,6 +4,7 @@ import (
 	"github.com/parquet-go/parquet-go"
 
 	"github.com/cpnode/cpnode/internal/kafka/datum"
+	"github.com/cpnode/cpnode/tables/internal/columns"
 	"github.com/cpnode/cpnode/tables/internal/missed"
 )
 
@@ -31,6 +32,7 @@ type RowGroup struct {
 	bytes    int          // the size of the buffered values
 	flushed  datum.Budget // the cells and bytes already flushed
 	size     int64
+	scratch  datum.Arena
 }
 
 // BeginRowGroup returns an empty row group.
@@ -44,9 +46,9 @@ func (f *File) BeginRowGroup() *RowGroup {
 
 // Add adds a row of type t, a result of Schema.RowType that the file's schema already covers. size is the number of values within the row.
 // The row's bytes must stay unchanged until the next Flush. Add reports false, and adds nothing, if the row would take too much memory. A
-// size of 0 skips that check. Add also stores the row's rest in the row's _kafka.other_fields, and counts the row in g.Missed if queries
-// would miss a value.
-func (g *RowGroup) Add(t *datum.Type, row *datum.Value, size int) bool {
+// size of 0 skips that check. losses lists what the row has lost in decoding. Add also sets the row's _kafka.other_fields and
+// _kafka.error, and counts the row in g.Missed if queries would miss a value.
+func (g *RowGroup) Add(t *datum.Type, row *datum.Value, size int, losses ...datum.Loss) bool {
 	b := g.bindings[t]
 	if b == nil {
 		b = bind(g.file.Layout.Schema, g.file.Layout.root, t)
@@ -56,9 +58,17 @@ func (g *RowGroup) Add(t *datum.Type, row *datum.Value, size int) bool {
 	if !g.isWithinBudget(b, row, size) {
 		return false
 	}
-	b.keepRest(row)
-	b.countMissed(row, &g.Missed)
+	all := TakeLosses(t, row)
+	all.Add(losses...)
+	all.Add(b.keepRest(row)...)
+	kafka := row.Items[columns.Kafka].Items
+	if len(all) > 0 {
+		kafka[columns.Error] = datum.Bytes([]byte(all.String()))
+	}
+	b.recordMisses(row, &g.Missed, false)
+	g.Missed.EndRow(all, kafka[columns.OtherFields].Bytes)
 	g.add(b, row, 0, 0)
+	g.addLosses(all)
 	return true
 }
 
@@ -84,7 +94,8 @@ func (g *RowGroup) Size() int64 { return g.size }
 // cell.
 func (g *RowGroup) add(b *binding, v *datum.Value, repetition, ifNull int) {
 	if b.cast != nil && v.Present {
-		v = new(b.cast(&datum.Arena{}, v))
+		g.scratch.Losses = g.scratch.Losses[:0] // keepRest has collected the losses
+		v = new(b.cast(&g.scratch, v))
 	}
 	switch {
 	case !v.Present:

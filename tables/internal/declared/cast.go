@@ -2,6 +2,7 @@ package declared
 
 import (
 	"bytes"
+	"encoding/base64"
 	"encoding/json/jsontext"
 	"slices"
 	"strconv"
@@ -20,8 +21,9 @@ const MisfitReason = "does not fit its declared type"
 // the point is rounded instead, so that sums still include the number.
 type parser func(text string) (v datum.Value, isExact bool)
 
-// Cast returns the conversion of a field's values to a declared type, or nil if the values need none. If a value does not fit, the
-// conversion sets the arena's Loss.
+// Cast returns the conversion of a field's values to the type of a column, or nil if the values need none. The type is a declared type, or
+// any primitive type. If a value does not fit exactly, the conversion records a loss in the arena, and the caller must keep the original
+// in _kafka.other_fields.
 func Cast(field string, from, to *datum.Type) func(*datum.Arena, *datum.Value) datum.Value {
 	switch {
 	case IsStoredAlike(from, to), isTimestamp(from) && isTimestamp(to):
@@ -29,19 +31,32 @@ func Cast(field string, from, to *datum.Type) func(*datum.Arena, *datum.Value) d
 	case from.Kind == datum.Date && isTimestamp(to):
 		return func(_ *datum.Arena, v *datum.Value) datum.Value { return datum.Integer(v.Int * datum.MicrosPerDay) }
 	}
-	declaration, _ := columntypes.ParseType(Text(to.Semantic)) // TypeOf has written the semantic
-	convert := converterOf(from, to, declaration.Unit)
-	reason := MisfitReason + " " + Text(to.Semantic)
+	stray := Stray(field)
+	inexact := datum.Loss{Path: field, Cause: datum.Inexact, Reason: stray.Reason + " exactly", InOtherFields: true}
+	var unit string
+	if Is(to.Semantic) {
+		declaration, _ := columntypes.ParseType(Text(to.Semantic)) // TypeOf has written the semantic
+		unit = declaration.Unit
+		stray.Reason = MisfitReason + " " + Text(to.Semantic)
+		inexact.Reason = stray.Reason + " exactly"
+		inexact.Cause = datum.WrongType
+	}
+	convert := converterOf(from, to, unit)
 	return func(a *datum.Arena, v *datum.Value) datum.Value {
 		converted, isExact := convert(v)
 		switch {
 		case !converted.Present:
-			a.Lose(field, reason)
+			a.Losses.Add(stray)
 		case !isExact:
-			a.Lose(field, reason+" exactly")
+			a.Losses.Add(inexact)
 		}
 		return converted
 	}
+}
+
+// Stray returns the loss for a value that cannot be converted to the type of an undeclared column.
+func Stray(field string) datum.Loss {
+	return datum.Loss{Path: field, Cause: datum.WrongType, Reason: "does not fit the type of its column", InOtherFields: true}
 }
 
 // converter is like parser, but takes a non-null value instead of text.
@@ -57,7 +72,7 @@ func converterOf(from, to *datum.Type, unit string) converter {
 		return listConverter(from, converterOf(datum.Of(datum.JSON), to.Fields[0].Type, unit))
 	}
 	parse := parserOf(to, unit)
-	isNumber := slices.Contains([]datum.Kind{datum.Int, datum.Long, datum.Double, datum.Decimal}, to.Kind)
+	isNumber := slices.Contains([]datum.Kind{datum.Int, datum.Long, datum.Float, datum.Double, datum.Decimal}, to.Kind)
 	return func(v *datum.Value) (datum.Value, bool) {
 		text, isWhole := textOf(from, v)
 		converted, isExact := parse(text)
@@ -134,7 +149,7 @@ func textOf(t *datum.Type, v *datum.Value) (text string, isWhole bool) {
 	return string(unquoted), err == nil
 }
 
-// parserOf returns the parser for a primitive declared type. unit is the declared unit of epoch numbers, or "".
+// parserOf returns the parser for a primitive type. unit is the declared unit of epoch numbers, or "".
 func parserOf(t *datum.Type, unit string) parser {
 	switch t.Kind {
 	case datum.Boolean:
@@ -143,8 +158,12 @@ func parserOf(t *datum.Type, unit string) parser {
 		return integerParser(32)
 	case datum.Long:
 		return integerParser(64)
+	case datum.Float:
+		return parseFloat
 	case datum.Double:
 		return parseDouble
+	case datum.Binary:
+		return parseBase64
 	case datum.Decimal:
 		return func(text string) (datum.Value, bool) { return parseDecimal(text, t) }
 	case datum.Date:
@@ -193,13 +212,26 @@ func parseDouble(text string) (datum.Value, bool) {
 	}
 	var a datum.Arena
 	v := a.Double("", text)
-	return v, a.Loss == ""
+	return v, len(a.Losses) == 0
+}
+
+func parseFloat(text string) (datum.Value, bool) {
+	v, isExact := parseDouble(text)
+	return v, isExact && float64(float32(v.Float64())) == v.Float64()
+}
+
+func parseBase64(text string) (datum.Value, bool) {
+	content, err := base64.StdEncoding.DecodeString(text)
+	if err != nil {
+		return datum.Value{}, false
+	}
+	return datum.Bytes(content), true
 }
 
 func parseDecimal(text string, t *datum.Type) (datum.Value, bool) {
 	var a datum.Arena
 	v := connect.DecimalOfText(&a, "", text, t)
-	return v, a.Loss == ""
+	return v, len(a.Losses) == 0
 }
 
 // parseDate parses a date such as 2006-01-02. With acceptsDays, parseDate also accepts a number of days since 1970.
@@ -207,9 +239,15 @@ func parseDate(text string, acceptsDays bool) (datum.Value, bool) {
 	if day, err := time.Parse(time.DateOnly, text); err == nil {
 		return new(datum.Arena).Date("", day.UnixMicro()/datum.MicrosPerDay), true
 	}
+	if infinite := connect.InfinityOfText(text); infinite.Present {
+		return connect.DayOf(infinite), true
+	}
 	days, err := strconv.ParseInt(text, 10, 64)
 	if err != nil || !acceptsDays {
 		return datum.Value{}, false
+	}
+	if infinite := connect.InfinityOfDays(days); infinite.Present {
+		return connect.DayOf(infinite), true
 	}
 	return new(datum.Arena).Date("", days), true
 }
@@ -233,11 +271,28 @@ func timestampParser(t *datum.Type, unit string) parser {
 		if !isValid && unit != "" {
 			micros, isValid = microsOfNumber(text, unit)
 		}
+		if infinite := infinityOf(text, unit); infinite.Present {
+			return infinite, true
+		}
 		if !isValid {
 			return datum.Value{}, false
 		}
 		return new(datum.Arena).Time("", micros, 1), true
 	}
+}
+
+// infinityOf returns the timestamp for the forms in which Debezium sends PostgreSQL's infinities, or else null.
+func infinityOf(text, unit string) datum.Value {
+	const minDigits = 16
+	if unit == "" || unit == "s" || len(text) < minDigits || strings.Contains(text, ":") {
+		return connect.InfinityOfText(text)
+	}
+	count, err := strconv.ParseInt(text, 10, 64)
+	if err != nil {
+		return datum.Value{}
+	}
+	duration, _ := time.ParseDuration("1" + unit) // the config accepts only valid units
+	return connect.InfinityOfCount(count, duration)
 }
 
 // microsOfText parses a timestamp in the first matching layout, and returns Unix microseconds.

@@ -48,9 +48,9 @@ func TestJSONBecomesItsDeclaredType(t *testing.T) {
 			if v := cast(&a, new(datum.Bytes([]byte(value)))); v.Present {
 				got = datum.TextOf(to, &v)
 			}
-			if a.Loss != "" {
+			if len(a.Losses) > 0 {
 				got += ", lost"
-				require.Contains(t, a.Loss, `the field "f" does not fit its declared type `+declaration)
+				require.Contains(t, a.Losses.String(), `the field "f" does not fit its declared type `+declaration)
 			}
 			require.Equal(t, want, got, "%s as %s", value, declaration)
 		}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"unicode"
+	"unicode/utf8"
 
 	"github.com/cpnode/cpnode/internal/kafka/columntypes"
 	"github.com/cpnode/cpnode/internal/kafka/datum"
@@ -15,12 +16,27 @@ import (
 // SpellingKey returns the same key for all spellings of a name. Spellings differ only in case and in the separators between words, so SQL
 // engines cannot distinguish their columns. For example, user-id and User_ID have the key user_id, but userId has another key.
 func SpellingKey(name string) string {
-	return strings.Map(func(r rune) rune {
-		if strings.ContainsRune("- .:,", r) {
-			return '_'
+	return strings.Map(fold, name)
+}
+
+func fold(r rune) rune {
+	switch r {
+	case '-', ' ', '.', ':', ',':
+		return '_'
+	}
+	return unicode.ToLower(r)
+}
+
+// AreSpellings reports whether two names have the same SpellingKey, without building the keys.
+func AreSpellings(a, b string) bool {
+	for _, own := range a {
+		other, size := utf8.DecodeRuneInString(b)
+		if size == 0 || (own != other && fold(own) != fold(other)) {
+			return false
 		}
-		return unicode.ToLower(r)
-	}, name)
+		b = b[size:]
+	}
+	return b == ""
 }
 
 // Field is a declared field, or a struct on the path to declared fields. A nil *Field has no declarations.

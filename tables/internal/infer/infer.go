@@ -51,6 +51,7 @@ func New(known *datum.Type, columnsLeft int, declarations *declared.Field) *Infe
 // Observe extends the type so that it holds a record. A record that is not JSON changes nothing. The record is scanned again if the first
 // scan shows that two spellings are different fields (see recordFilled), so that each spelling gets its own member.
 func (in *Inference) Observe(record []byte) {
+	record = new(datum.Arena).RepairJSON(record)
 	in.mustRepeat = false
 	in.observeRecord(record)
 	if in.mustRepeat {
@@ -173,7 +174,7 @@ func (in *Inference) extend(parent *node, name []byte, kind datum.Kind) *node {
 		return variants[whole]
 	}
 	// With JoinsNumbers, the table later replaces the integer column with the double column, so the column limit does not apply.
-	hasRoom := in.columnsLeft > 0 || (isFirstFraction && in.JoinsNumbers)
+	hasRoom := in.columnsLeft > 0 || isDeclared || (isFirstFraction && in.JoinsNumbers)
 	fits := hasRoom && len(name) <= maxNameBytes
 	if !fits || !in.mayChange() {
 		return nil

@@ -1,6 +1,7 @@
 package infer
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -88,7 +89,7 @@ var readings = sync.Pool{New: func() any { return &reading{} }}
 func (r *reader) Read(record []byte, a *datum.Arena) (datum.Value, error) {
 	s := readings.Get().(*reading)
 	defer s.release()
-	s.reset(record)
+	s.reset(a.RepairJSON(bytes.TrimPrefix(record, []byte(byteOrderMark))))
 	s.arena = a
 	s.limit = a.Count + maxValues
 	var v datum.Value

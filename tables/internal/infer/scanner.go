@@ -4,9 +4,7 @@ import (
 	"bytes"
 	"encoding/json/jsontext"
 	"encoding/json/v2"
-	"errors"
 	"strconv"
-	"unicode/utf8"
 
 	"github.com/cpnode/cpnode/internal/kafka/datum"
 )
@@ -26,7 +24,7 @@ type scanner struct {
 	err    error
 }
 
-// reset starts scanning a record, after any byte order mark. The scan fails if the record is not UTF-8.
+// reset starts scanning a record, after any byte order mark. The record must be UTF-8.
 func (s *scanner) reset(record []byte) {
 	record = bytes.TrimPrefix(record, []byte(byteOrderMark))
 	s.source = *bytes.NewBuffer(record)
@@ -34,9 +32,6 @@ func (s *scanner) reset(record []byte) {
 	s.text = record
 	s.failed = false
 	s.err = nil
-	if !utf8.Valid(record) {
-		s.check(errors.New("it is not UTF-8"))
-	}
 }
 
 // check records the scanner's first error.

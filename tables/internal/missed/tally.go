@@ -3,11 +3,10 @@ package missed
 import (
 	"bytes"
 	"encoding/json/jsontext"
-	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 
+	"github.com/cpnode/cpnode/internal/kafka/datum"
 	"github.com/cpnode/cpnode/tables/internal/declared"
 )
 
@@ -73,12 +72,12 @@ func (t *Tally) NoteSeparate(path string, isProven bool) {
 	t.Lasting.Spellings.add(Spelling{Path: path, IsSeparate: true, IsProven: isProven})
 }
 
-// EndRow counts the current row. failure and otherFields are the row's _kafka.error and _kafka.other_fields, which are the only evidence
-// that a stored row keeps of the conversion.
-func (t *Tally) EndRow(failure, otherFields []byte) {
+// EndRow counts the current row, given the row's losses and the row's _kafka.other_fields.
+func (t *Tally) EndRow(losses datum.Losses, otherFields []byte) {
 	var inexact []string
-	if len(failure) > 0 {
-		inexact = t.recordFailure(string(failure))
+	for _, loss := range losses {
+		t.record(loss.Path, causeOf(loss))
+		inexact = append(inexact, declared.SpellingKey(loss.Path))
 	}
 	if len(otherFields) > 0 {
 		t.recordOtherFields(otherFields, inexact)
@@ -94,98 +93,19 @@ func (t *Tally) EndRow(failure, otherFields []byte) {
 	t.respelled = t.respelled[:0]
 }
 
-// NoDocumentReason is the _kafka.error of a row with the cause NoDocument.
-const NoDocumentReason = "Debezium has sent an update without the document"
-
-// OmittedPrefix begins the part of a _kafka.error about a field that an upsert table could not inherit. The text is stored in rows and is
-// parsed again, so it cannot change.
-const OmittedPrefix = "Debezium has left out "
-
-// InOtherFields follows the parts of a _kafka.error that are about values in _kafka.other_fields.
-const InOtherFields = "; _kafka.other_fields has it"
-
-// lostField matches the parts of a _kafka.error that name a field: a loss reported by datum.Arena, or a field that an upsert table could
-// not inherit.
-var lostField = regexp.MustCompile(`(?:^|; )(?:` + OmittedPrefix + `)?the field ("(?:[^"\\]|\\.)*")( ` + declared.MisfitReason + `)?`)
-
-// misfit matches a part of a _kafka.error about a value that does not fit the declared type.
-var misfit = regexp.MustCompile(`(?:^|; )the field "(?:[^"\\]|\\.)*" ` + declared.MisfitReason + `[^;]*(?:` + InOtherFields + `)?`)
-
-// WithoutMisfits returns a _kafka.error without the parts about declared types. The result is empty if there is no other part.
-func WithoutMisfits(failure []byte) []byte {
-	return bytes.TrimPrefix(misfit.ReplaceAll(failure, nil), []byte("; "))
-}
-
-// MisfitFields returns the spelling keys of the fields that a _kafka.error reports as not fitting their declared types.
-func MisfitFields(failure []byte) (keys []string) {
-	for _, match := range lostField.FindAllSubmatch(failure, -1) {
-		if len(match[2]) > 0 {
-			name, _ := strconv.Unquote(string(match[1])) // it was quoted by the same rules
-			keys = append(keys, declared.SpellingKey(name))
-		}
+// causeOf returns the cause under which a loss is reported.
+func causeOf(loss datum.Loss) Cause {
+	if loss.Cause == datum.Omitted {
+		return Inexact
 	}
-	return keys
-}
-
-// loss matches a part of a _kafka.error about the value of one field.
-var loss = regexp.MustCompile(`(?:^|; )the field ("(?:[^"\\]|\\.)*")[^;]*(?:` + InOtherFields + `)?`)
-
-func fieldOfLoss(part []byte) string {
-	name, _ := strconv.Unquote(string(loss.FindSubmatch(part)[1])) // it was quoted by the same rules
-	return name
-}
-
-// Losses returns the parts of a _kafka.error about the wanted fields. Each part reports one value that was not stored exactly, such as: the
-// field "price" has too many digits.
-func Losses(failure []byte, isWanted func(field string) bool) (parts []string) {
-	for _, part := range loss.FindAll(failure, -1) {
-		if isWanted(fieldOfLoss(part)) {
-			parts = append(parts, strings.TrimPrefix(string(part), "; "))
-		}
-	}
-	return parts
-}
-
-// WithoutLosses returns a _kafka.error without the parts about some fields. The result is empty if there is no other part.
-func WithoutLosses(failure []byte, fields []string) []byte {
-	rest := loss.ReplaceAllFunc(failure, func(part []byte) []byte {
-		if slices.Contains(fields, fieldOfLoss(part)) {
-			return nil
-		}
-		return part
-	})
-	return bytes.TrimPrefix(rest, []byte("; "))
-}
-
-// recordFailure records the causes in a _kafka.error, and returns the spelling keys of the fields that the error names.
-func (t *Tally) recordFailure(failure string) (names []string) {
-	matches := lostField.FindAllStringSubmatch(failure, -1)
-	switch {
-	case failure == NoDocumentReason:
-		t.record("", NoDocument)
-	// The error does not begin with a field, so it concerns the whole record.
-	case len(matches) == 0 || !strings.HasPrefix(failure, matches[0][0]):
-		t.record("", Undecoded)
-	default:
-		for _, match := range matches {
-			name, _ := strconv.Unquote(match[1]) // it was quoted by the same rules
-			names = append(names, declared.SpellingKey(name))
-			// The second group matches if the value does not fit the declared type.
-			if match[2] != "" {
-				t.record(name, WrongType)
-			} else {
-				t.record(name, Inexact)
-			}
-		}
-	}
-	return names
+	return Cause(loss.Cause)
 }
 
 // EarlierMember is the member of _kafka.other_fields under which a rewrite nests the column's previous content.
 const EarlierMember = "_earlier"
 
-// recordOtherFields records NoColumn for the primitive values in _kafka.other_fields, except within inexact, the fields that _kafka.error
-// already reports. An array or object without primitive values has no column either, but no query misses such a value.
+// recordOtherFields records NoColumn for the primitive values in _kafka.other_fields, except within inexact, the fields that the row's
+// losses already report. An array or object without primitive values has no column either, but no query misses such a value.
 func (t *Tally) recordOtherFields(text []byte, inexact []string) {
 	EachValue(text, func(path []string, _ jsontext.Value) bool {
 		if !isWithinAny(inexact, path) {
@@ -212,6 +132,15 @@ func isWithinAny(fields, path []string) bool {
 func EachValue(otherFields []byte, visit func(path []string, value jsontext.Value) bool) {
 	d := jsontext.NewDecoder(bytes.NewBuffer(otherFields), jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
 	walk(d, nil, visit)
+}
+
+// HasValue reports whether JSON text contains a primitive value other than null.
+func HasValue(text []byte) (found bool) {
+	EachValue(text, func([]string, jsontext.Value) bool {
+		found = true
+		return false
+	})
+	return found
 }
 
 // walk visits one JSON value recursively, and reports whether the walk should continue.

@@ -23,7 +23,7 @@ func (t *typed) Type() *datum.Type { return t.typ }
 func (t *typed) Read(record []byte, a *datum.Arena) (datum.Value, error) {
 	return a.Meter(func() (datum.Value, error) {
 		a.Charge(0, len(record)) // for the copies of its text; only values multiply
-		v, err := document.ParseRecord(record)
+		v, err := document.ParseRecord(a.RepairJSON(record))
 		if err != nil {
 			return datum.Value{}, err
 		}

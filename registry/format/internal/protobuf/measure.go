@@ -24,6 +24,8 @@ type measurer struct {
 	extended      bool // it has an extension
 
 	arena *datum.Arena // nil for Decode
+	// visitString, if not nil, receives each string as a part of the record.
+	visitString func(f field, text []byte)
 }
 
 func (m *measurer) add(values, bytes int) error {
@@ -125,6 +127,9 @@ func (m *measurer) value(f field, wireType protowire.Type, value []byte, depth i
 	case protoreflect.MessageKind, protoreflect.GroupKind:
 		return m.message(value, f.Message(), depth+1)
 	case protoreflect.StringKind, protoreflect.BytesKind:
+		if m.visitString != nil && f.Kind() == protoreflect.StringKind {
+			m.visitString(f, value)
+		}
 		return m.add(1, 0)
 	case protoreflect.DoubleKind, protoreflect.Fixed64Kind, protoreflect.Sfixed64Kind:
 		return m.add(len(value)/8, 0)

@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"encoding/json"
 	"strconv"
+	"unicode/utf8"
 
 	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/reflect/protoreflect"
@@ -37,6 +38,9 @@ func (s *Schema) Reader(sample []byte, position []int) (datum.Reader, error) {
 	}
 	m, err := c.unmarshal(sample, candidates)
 	if err != nil {
+		m, err = c.unmarshal(c.repaired(sample, candidates[0], new(datum.Arena)), candidates)
+	}
+	if err != nil {
 		return nil, plain(err)
 	}
 	b := typeBuilder{codec: c, digits: s.digits}
@@ -55,16 +59,38 @@ func (r *reader) read(record []byte, a *datum.Arena) (datum.Value, error) {
 	measured := measurer{types: r.codec.types, arena: a}
 	m, err := measured.unmarshal(record, r.message, 0)
 	if err != nil {
+		measured = measurer{types: r.codec.types, arena: a}
+		m, err = measured.unmarshal(r.codec.repaired(record, r.message, a), r.message, 0)
+	}
+	if err != nil {
 		return datum.Value{}, plain(err)
 	}
 	if measured.unknown {
-		a.Loss = "the record has a field that is not in its schema"
+		a.Losses.Add(datum.Loss{Cause: datum.Undecoded, Reason: "the record has a field that is not in its schema"})
 	}
 	if measured.extended {
-		a.Loss = "the record has an extension, which gets no column"
+		a.Losses.Add(datum.Loss{Cause: datum.Undecoded, Reason: "the record has an extension, which gets no column"})
 	}
 	a.Count += measured.values
 	return r.convert(protoreflect.ValueOfMessage(m), a), nil
+}
+
+// repaired returns a copy of a record with a question mark in place of each byte of a string that is not UTF-8, and records the losses. The
+// runtime rejects a whole proto3 message for one such byte.
+func (c *codec) repaired(record []byte, descriptor message, a *datum.Arena) []byte {
+	record = bytes.Clone(record)
+	m := measurer{types: c.types, visitString: func(f field, text []byte) {
+		for at := 0; at < len(text); {
+			r, size := utf8.DecodeRune(text[at:])
+			if r == utf8.RuneError && size == 1 {
+				text[at] = '?'
+				a.Lose(string(f.Name()), "is not UTF-8, and has ? in place of the invalid bytes")
+			}
+			at += size
+		}
+	}}
+	_ = m.message(record, descriptor, 0) // the caller's next attempt reports any other problem
+	return record
 }
 
 type typeBuilder struct {

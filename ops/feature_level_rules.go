@@ -85,6 +85,9 @@ func offsetGapsOf(tx *store.ReadTx, l *store.Log) store.LeaderEpochs {
 // retiresFencedEpochs reports whether the broker of a node gets a new epoch when it is fenced.
 func (r rules) retiresFencedEpochs() bool { return r >= FastFencingLevel }
 
+// waitsForTablesWithoutLimit reports whether retention and compaction wait for an active table for longer than a day.
+func (r rules) waitsForTablesWithoutLimit() bool { return r >= 13 }
+
 // keepsOneColumnPerField reports whether tables convert values and widen columns, instead of adding a second column for a field.
 func (r rules) keepsOneColumnPerField() bool { return r >= 13 }
 

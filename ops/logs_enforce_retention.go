@@ -21,7 +21,7 @@ import "github.com/cpnode/cpnode/store"
 // Size-based retention removes a merged batch only if at least `retention_bytes` follow it. With `keep_at_least: true`, that
 // rule applies to every batch. This matches Kafka's `retention.bytes`, and the retention enforcer uses it.
 //
-// A batch that the topic's Iceberg table does not have yet is kept, for up to a day.
+// A batch that the topic's Iceberg table does not have yet is kept, unless the table is paused.
 type EnforceRetentionRequest struct {
 	Requests             []EnforceRetention `json:"requests"`
 	MaxBatchesPerRequest int64              `json:"max_batches_per_request" min:"0" doc:"Limit per partition; 0 = no limit."`

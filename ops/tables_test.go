@@ -135,6 +135,26 @@ func TestRetentionWaitsADayForATable(t *testing.T) {
 	require.EqualValues(t, 30, c.table().Partitions[0].Passed)
 }
 
+func TestRetentionAndCompactionWaitForATableWithoutLimit(t *testing.T) {
+	c := newTabled(t, "")
+	c.level(13)
+	c.write(1, 1)
+	c.now += 400 * dayMs
+	require.Zero(t, c.expire())
+	require.Equal(t, ops.None, c.change(c.request(0, 0, 10)))
+	require.EqualValues(t, 10, c.expire())
+	c.configure("-table.enable")
+	require.EqualValues(t, 20, c.expire(), "a paused table holds nothing back")
+
+	c = newTabled(t, "cleanup.policy=compact "+eager)
+	c.level(13)
+	c.write(1, 1)
+	c.now += 400 * dayMs
+	require.Empty(t, c.due())
+	require.Equal(t, ops.None, c.change(c.request(0, 0, 20)))
+	require.Len(t, c.due(), 1)
+}
+
 func TestCompactionWaitsADayForATable(t *testing.T) {
 	c := newTabled(t, "cleanup.policy=compact "+eager)
 	c.write(1, 1)

@@ -6,13 +6,14 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// tableWaitMs is how long retention and compaction wait for a table.
+// tableWaitMs is how long retention and compaction wait for a table below feature level 13. From that level on, the wait has no limit.
 const tableWaitMs = 24 * 3_600_000
 
 // tableWait says which batches of a partition are kept for its table. The zero value keeps none.
 type tableWait struct {
 	enabledAt int64 // 0 if the partition has no table, or a paused one
 	next      int64 // the first offset that the table does not have
+	isLimited bool  // the wait ends after tableWaitMs
 }
 
 func tableWaitOf(tx *store.ReadTx, k store.LogKey) (tableWait, error) {
@@ -21,17 +22,18 @@ func tableWaitOf(tx *store.ReadTx, k store.LogKey) (tableWait, error) {
 		return tableWait{}, err
 	}
 	offset, err := tx.TableOffset(id, k.Partition)
-	return tableWait{t.EnabledAt, offset.Next}, err
+	return tableWait{t.EnabledAt, offset.Next, !rulesOf(tx).waitsForTablesWithoutLimit()}, err
 }
 
-// keeps reports whether the table lacks records of b, and has had less than a day to read them.
+// keeps reports whether b must stay because the table does not have all its records.
 func (w tableWait) keeps(b *store.Batch, nowMs int64) bool {
 	return w.keepsBelow(b.LastOffset+1, b.LogAppendTimestamp, nowMs)
 }
 
 // keepsBelow is keeps for the records below end, which were appended by appendedAt.
 func (w tableWait) keepsBelow(end, appendedAt, nowMs int64) bool {
-	return w.enabledAt != 0 && end > w.next && nowMs < timeAfter(max(appendedAt, w.enabledAt), tableWaitMs)
+	hasExpired := w.isLimited && nowMs >= timeAfter(max(appendedAt, w.enabledAt), tableWaitMs)
+	return w.enabledAt != 0 && end > w.next && !hasExpired
 }
 
 // withGap returns o with the offsets from its position up to end counted as passed. None is counted twice. The offset gaps in epochs

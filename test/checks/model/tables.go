@@ -25,8 +25,8 @@ const tableMissesLevel = 11
 // tableColumnTypesLevel is the feature level from which merges keep a table's lag, and describe-table explains gaps.
 const tableColumnTypesLevel = 12
 
-// tableWaitMs is how long retention and compaction wait for a table.
-const tableWaitMs = 86_400_000
+// tableWaitMs is how long retention and compaction wait for a table below unlimitedWaitLevel.
+const tableWaitMs, unlimitedWaitLevel = 86_400_000, 13
 
 const notFound = "RESOURCE_NOT_FOUND"
 
@@ -224,7 +224,8 @@ type tableWait func(end, appendedAt int64) bool
 func (m *Model) tableWait(at target, now int64) tableWait {
 	x := m.tableOf(at.TopicID)
 	return func(end, appendedAt int64) bool {
-		return x != nil && x.enabledAt != 0 && end > x.offsets[at.Partition].Next && now < max(appendedAt, x.enabledAt)+tableWaitMs
+		isBehind := x != nil && x.enabledAt != 0 && end > x.offsets[at.Partition].Next
+		return isBehind && (m.cfg.FeatureLevel >= unlimitedWaitLevel || now < max(appendedAt, x.enabledAt)+tableWaitMs)
 	}
 }
 

@@ -24,7 +24,7 @@ type Gauges struct {
 	defaultMaxLag time.Duration
 	now           func() time.Time
 
-	count, bytes, damaged, split, overdue, passed prometheus.Gauge
+	count, bytes, damaged, split, overdue, pending, passed prometheus.Gauge
 
 	missed       *prometheus.GaugeVec
 	missedSeries map[[2]string]bool // the label values that missed currently has
@@ -48,14 +48,16 @@ func NewGauges(plane Plane, defaultMaxLag time.Duration, deps worker.Deps) *Gaug
 		split:   m.Gauge("split", "Tables with a field whose values are split across several columns."),
 		overdue: m.Gauge("overdue_seconds", "The longest time beyond table.max.lag.ms that any record has "+
 			"waited to be added to its table."),
+		pending: m.Gauge("pending_bytes", "Estimated size of the records that active tables do not have yet. Retention and compaction "+
+			"keep these records."),
 		passed: m.Gauge("passed_offsets", "Offsets that were deleted or compacted before they were added to their table."),
 	}
 }
 
 type tableSums struct {
-	count, bytes, damaged, split, passed int64
-	overdue                              time.Duration
-	missing                              []*ops.TableInfo // the tables that have missed rows
+	count, bytes, damaged, split, pending, passed int64
+	overdue                                       time.Duration
+	missing                                       []*ops.TableInfo // the tables that have missed rows
 }
 
 // Run updates the gauges until ctx ends.
@@ -94,7 +96,9 @@ func (g *Gauges) measure(ctx context.Context) (sums tableSums, _ error) {
 			sums.missing = append(sums.missing, &t.TableInfo)
 		}
 		if t.State == ops.TableActive {
-			sums.overdue = max(sums.overdue, BacklogOf(t).Age(g.now())-maxLagOf(&info, g.defaultMaxLag))
+			backlog := BacklogOf(t)
+			sums.overdue = max(sums.overdue, backlog.Age(g.now())-maxLagOf(&info, g.defaultMaxLag))
+			sums.pending += backlog.Bytes
 		}
 		// Passed counts the offsets that were deleted or compacted before the table read them.
 		for _, p := range t.Partitions {
@@ -111,6 +115,7 @@ func (g *Gauges) set(sums tableSums) {
 	g.damaged.Set(float64(sums.damaged))
 	g.split.Set(float64(sums.split))
 	g.overdue.Set(sums.overdue.Seconds())
+	g.pending.Set(float64(sums.pending))
 	g.passed.Set(float64(sums.passed))
 	g.setMissed(sums.missing)
 }

@@ -635,11 +635,14 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.job }}: records are {{ $value | humanizeDuration }} late for their Iceberg table"
+          summary: >-
+            {{ $labels.job }}: records are {{ $value | humanizeDuration }} late for their Iceberg table, and topics keep
+            {{ with printf "max(cpnode_tables_pending_bytes{job=%q})" $labels.job | query }}{{ . | first | value | humanize1024 }}B{{ end }}
+            for their tables
           action: >-
-            This is expected while a new table backfills from an existing topic. "cpnode table list" shows failing tables, and "cpnode
-            table describe" gives the reason. Retention and compaction wait for the table for at most a day; after that, the table misses
-            records.
+            This is expected while a new table backfills from an existing topic, or a large table widens a column. "cpnode table list"
+            shows failing tables, and "cpnode table describe" gives the reason. Retention and compaction wait for the table, so the
+            topic's storage grows until the table catches up or is paused.
 
       - alert: CpnodeGlueBehind
         expr: max by (job) (cpnode_glue_lag_seconds) > 900
@@ -670,15 +673,6 @@ groups:
           action: >-
             Queries that need these files fail. Follow the action for CpnodeObjectsLost. "cpnode table describe" lists the affected files
             of a table, and "cpnode worker run table-sweeper" checks the tables again.
-
-      - alert: CpnodeTableSplit
-        expr: max by (job) (cpnode_tables_split) > 0
-        labels: {severity: warning}
-        annotations:
-          summary: "{{ $labels.job }}: a field of an Iceberg table is split across several columns"
-          action: >-
-            A schema changed a field's type, so queries on the field's original column miss the newer rows. "cpnode table list" shows the
-            table, and "cpnode table describe" lists the columns. "cpnode table rewrite" combines the columns.
 
       # The alert resolves a day after the count last increased, because no command can fix a malformed record.
       - alert: CpnodeTableMissedRows

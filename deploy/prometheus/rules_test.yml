@@ -567,15 +567,6 @@ tests:
       - {expr: 'count(ALERTS{alertstate="firing"})', eval_time: 8m, exp_samples: []}
       - {expr: 'ALERTS{alertstate="firing"}', eval_time: 20m, exp_samples: [{labels: 'ALERTS{alertname="CpnodeTableDamaged", alertstate="firing", job="bad", severity="critical"}', value: 1}]}
 
-  - name: a column of a table is split
-    interval: 1m
-    input_series:
-      - {series: 'cpnode_tables_split{job="bad", instance="a"}', values: '0x10 1x30'}
-      - {series: 'cpnode_tables_split{job="good", instance="a"}', values: '0x40'}
-    promql_expr_test:
-      - {expr: 'count(ALERTS{alertstate="firing"})', eval_time: 8m, exp_samples: []}
-      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 20m, exp_samples: [{labels: 'ALERTS{alertname="CpnodeTableSplit", alertstate="firing", job="bad", severity="warning"}', value: 1}]}
-
   - name: dead letters cannot be stored
     interval: 1m
     input_series:

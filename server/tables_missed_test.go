@@ -44,27 +44,6 @@ func (n *tableNode) rewrite() *ops.DescribeTableResponse {
 	return n.await(func(t *ops.DescribeTableResponse) bool { return t.Rewritten > before.Rewritten })
 }
 
-func TestASmallTableJoinsItsNumbersBeforeItAddsAFraction(t *testing.T) {
-	testbed.Run(t, func(t *testbed.Bed) {
-		n := startJSONTable(t, false)
-		table := n.commit(`{"price": 2, "id": 9007199254740993, "parts": [1]}`, `{"price": 2.5, "id": 0.5, "parts": [1.5]}`)
-		rows := n.rows()
-		require.ElementsMatch(t, []any{2.0, 2.5}, column(rows, "price"))
-		require.ElementsMatch(t, []any{[]any{1.0}, []any{1.5}}, column(rows, "parts"))
-		require.ElementsMatch(t, []any{int64(9007199254740993), nil}, column(rows, "id"), "a join would round it")
-		require.Equal(t, "1 id:split", missedOf(table))
-
-		metadata, err := n.folderOf(table).Load(t.Context(), table.Metadata)
-		require.NoError(t, err)
-		var operations []string
-		for _, s := range metadata.Snapshots[len(metadata.Snapshots)-3:] {
-			operations = append(operations, s.Summary["operation"])
-		}
-		require.Equal(t, []string{"append", "replace", "append"}, operations)
-		require.Equal(t, "1 id:inexact", missedOf(n.rewrite()))
-	})
-}
-
 func TestARewriteCountsTheMissedRowsAgain(t *testing.T) {
 	testbed.Run(t, func(t *testbed.Bed) {
 		n := startJSONTable(t, false)

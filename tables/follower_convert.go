@@ -28,9 +28,8 @@ func (f *follower) runRound(ctx context.Context, v *view) {
 	if v.Location == f.folder.URL { // not timed otherwise: the first commit also waits for CheckStore
 		s.roundTime = max(f.now().Sub(s.lastRound), s.roundTime*3/4)
 	}
-	// Waiting for a join of numeric columns (see joinNumbers) is not a failure, so it is not reported.
-	if errors.Is(err, errJoinWaits) {
-		f.pause(converting, max(s.notBefore[joiningNumbers].Sub(f.now()), retries.First))
+	if errors.Is(err, errHeld) { // not a failure: the round runs again once the columns are wide enough
+		f.reportOutcome(ctx, v.DescribeTableResponse, nil)
 		return
 	}
 	if isDamage(err) { // a version that another broker committed is unreadable; the next steps handle that
@@ -40,6 +39,8 @@ func (f *follower) runRound(ctx context.Context, v *view) {
 	switch {
 	case errors.Is(err, convert.ErrTooManyKeys): // each attempt reads the hashes of all keys
 		f.pause(converting, max(retries.Delay(f.failed), min(v.maxLag, fullPause)))
+	case errors.Is(err, errWideningBlocked): // each attempt writes the files of a round
+		f.pause(converting, blockedPause)
 	case err != nil:
 		f.pause(converting, retries.Delay(f.failed))
 	case f.upkeep.requestFailure != nil: // the pending records may be waiting for an erasure
@@ -49,18 +50,19 @@ func (f *follower) runRound(ctx context.Context, v *view) {
 	}
 }
 
-// convert runs one round and commits it. If the new rows would split a numeric field into two columns, convert first rewrites the table's
-// files (see joinNumbers).
+// convert runs one round and commits it. If the new rows need wider columns, convert instead runs the first pass of a widening, and
+// returns errHeld.
 func (f *follower) convert(ctx context.Context, v *view) error {
-	for {
-		join, err := f.tryRound(ctx, v)
-		if join == nil || err != nil {
-			return err
-		}
-		if err := f.joinNumbers(ctx, join); err != nil {
-			return err
-		}
+	f.upkeep.awaitsRequest = false
+	plan, err := f.tryRound(ctx, v)
+	if plan == nil || err != nil {
+		return err
 	}
+	err = f.withMemory(ctx, f.passBytes(plan.table), func() error { return f.widenFrom(ctx, plan.table, plan.widening) })
+	if err != nil {
+		return f.explainWidening(ctx, plan.table, err)
+	}
+	return errHeld
 }
 
 // roundBytes returns the size limit of a round, and the memory to reserve for the round. The limit applies to the round's files, or to the
@@ -76,15 +78,17 @@ func (f *follower) roundBytes(backlog Backlog) (maxBytes, memory int64) {
 	return maxBytes, maxBytes + min(expansion*backlog.Bytes, workBytes)
 }
 
-// tryRound runs and commits a round. If the round would split an integer field by adding a column for fractions, and the stored integer
-// column can be converted automatically (see splitsToJoin), tryRound commits nothing and returns a join: the rewrite of the stored files
-// with a single column of doubles.
-func (f *follower) tryRound(ctx context.Context, v *view) (join *numberJoin, _ error) {
+// tryRound runs and commits a round. If the stored files must first be rewritten with wider columns, tryRound commits nothing, and returns
+// the plan for that widening.
+func (f *follower) tryRound(ctx context.Context, v *view) (plan *wideningPlan, _ error) {
 	maxBytes, memory := f.roundBytes(v.backlog)
 	err := f.withMemory(ctx, memory, func() error {
 		t, err := f.current(ctx)
 		if err != nil || t.State != ops.TableActive {
 			return err
+		}
+		if f.table.Widening != nil { // another broker has begun a widening since the last step
+			return errHeld
 		}
 		job := f.conversion(t)
 		job.MaxBytes = maxBytes
@@ -93,8 +97,8 @@ func (f *follower) tryRound(ctx context.Context, v *view) (join *numberJoin, _ e
 			return err
 		}
 		var result *convert.Result
-		result, join, err = f.runWithoutSplits(ctx, job)
-		if err != nil || join != nil {
+		result, plan, err = f.runWithoutSplits(ctx, job)
+		if err != nil || plan != nil {
 			return err
 		}
 		if err := f.commitRound(ctx, t, job.Origin, result); err != nil {
@@ -104,7 +108,7 @@ func (f *follower) tryRound(ctx context.Context, v *view) (join *numberJoin, _ e
 		f.schedule.pendingSince = v.share.beganOr(job.Origin.Time) // any remaining records become due by their own age
 		return result.Failure
 	})
-	return join, err
+	return plan, err
 }
 
 // conversion returns the convert.Job that writes files for the table's next version.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"time"
 
 	"github.com/cpnode/cpnode/internal/kafka/topicconfig"
@@ -28,6 +29,10 @@ type upkeep struct {
 	// damaged holds the paths of the missing or corrupt files that passes skip. damage is the last seen value of the table's Damage field.
 	damaged map[string]bool
 	damage  string
+	// awaitsRequest means that the last round needs a widening, which must wait for the running rewrite or erasure.
+	awaitsRequest bool
+	// widenedUntil is when this broker's widenings so far would end, if they had rewritten widenedBytesPerSecond.
+	widenedUntil time.Time
 }
 
 // noticeDamage makes the follower reload the table when the table's Damage field changes, because a file may have been restored, or the
@@ -42,6 +47,7 @@ func (f *follower) noticeDamage(t *ops.DescribeTableResponse) {
 	f.resume(loading, rewinding, serving, maintaining)
 	if t.Damage == "" {
 		clear(u.damaged)
+		f.resume(converting) // a widening may have needed the file
 	}
 }
 
@@ -73,8 +79,8 @@ func (f *follower) runPass(ctx context.Context, v *view) {
 	}
 }
 
-// runRequest runs one pass of a requested rewrite or erasure. This task is called serving, and the task that runs rounds is called
-// converting. A failure is kept in requestFailure, to be reported as the table's problem.
+// runRequest runs one pass of a widening, or of a requested rewrite or erasure. This task is called serving, and the task that runs rounds
+// is called converting. A failure is kept in requestFailure, to be reported as the table's problem.
 func (f *follower) runRequest(ctx context.Context, v *view) {
 	err := f.withMemory(ctx, f.passBytes(v.DescribeTableResponse), func() error {
 		current, err := f.current(ctx)
@@ -93,19 +99,25 @@ func (f *follower) runRequest(ctx context.Context, v *view) {
 	case isFailure(ctx, err):
 		f.failures.Inc()
 		f.skipDamagedFile(ctx, v.DescribeTableResponse, err)
-		f.upkeep.requestFailure = fmt.Errorf("a rewrite or an erasure is blocked: %w", err)
+		blocked := "a rewrite or an erasure"
+		if f.state == loaded && f.table.Widening != nil {
+			blocked = "the widening of a column, for which new rows wait,"
+		}
+		f.upkeep.requestFailure = fmt.Errorf("%s is blocked: %w", blocked, err)
 		f.pause(serving, retries.Max)
 	default: // an erasure waits for rounds, or another broker has committed
 		f.pause(serving, retries.First)
 	}
 }
 
-// nextRequest returns the function that runs the next pass of a requested erasure or rewrite, or nil if no request is pending. A request
-// that has begun ends before the next request begins, because both track their progress in Tasks.RedoBelow. A table without a commit, whose
-// Path is empty, runs no request. t.Erasures and t.Rewrites count the requests, and Erased and Rewritten count the finished requests.
+// nextRequest returns the function that runs the next pass of a widening, or of a requested erasure or rewrite, or nil if none is pending.
+// Such a task ends before the next task begins, and needs no round once it has begun. A table without a commit, whose Path is empty, runs
+// no request. t.Erasures and t.Rewrites count the requests, and Erased and Rewritten count the finished requests.
 func (f *follower) nextRequest(t *ops.DescribeTableResponse) func(context.Context, *ops.DescribeTableResponse) error {
 	switch tasks := &f.table.Tasks; {
 	case f.table.Path == "":
+	case tasks.Widening != nil:
+		return f.widen
 	case tasks.IsErasing():
 		return f.erase
 	case tasks.IsRewriting():
@@ -114,6 +126,8 @@ func (f *follower) nextRequest(t *ops.DescribeTableResponse) func(context.Contex
 		return f.erase
 	case tasks.Rewritten < t.Rewrites:
 		return f.rewrite
+	case len(f.storedJoins(t)) > 0:
+		return f.joinStored
 	}
 	return nil
 }
@@ -131,11 +145,14 @@ func (f *follower) maintenance(t *ops.DescribeTableResponse, origin iceberg.Orig
 }
 
 // rules returns the current settings for maintenance. With table.retention.ms, the days before FirstDay are dropped, unless dropping is
-// paused because the leader has rejected such a commit. RedoBelow is nonzero while a rewrite or an erasure is running.
+// paused because the leader has rejected such a commit. RedoBelow is nonzero while files must not be merged.
 func (f *follower) rules(t *ops.DescribeTableResponse) *maintain.Rules {
 	now := f.now()
 	rules := &maintain.Rules{Now: now, FileBytes: f.fileBytes, ExpireBefore: now.Add(-f.SnapshotRetention), Damaged: f.upkeep.damaged}
 	rules.RedoBelow = f.table.RedoBelow
+	if f.table.Widening != nil { // a merge would drop the new columns, which the table's schema does not have yet
+		rules.RedoBelow = math.MaxInt64
+	}
 	rules.IsMetadataStale = f.isMetadataStale(t)
 	if retentionMs := topicconfig.TableRetentionMs.Of(t.Config); retentionMs >= 0 && f.mayRun(droppingDays) {
 		rules.FirstDay = iceberg.DayOf(max(now.UnixMilli()-retentionMs, 0))

@@ -27,11 +27,11 @@ func (f *follower) report(ctx context.Context, v *view) {
 	if f.state != loaded {
 		return
 	}
-	if f.nextRequest(v.DescribeTableResponse) == nil { // another broker may have completed the request
+	if f.nextRequest(v.DescribeTableResponse) == nil && !f.holdsRows(v) { // another broker may have completed the request
 		f.upkeep.requestFailure = nil
 	}
 	f.reportSplits(ctx, v.DescribeTableResponse)
-	if !v.isWaiting() {
+	if !v.isWaiting() || f.holdsRows(v) {
 		f.reportOutcome(ctx, v.DescribeTableResponse, nil)
 	}
 }

@@ -50,6 +50,9 @@ func (f *follower) rewrite(ctx context.Context, t *ops.DescribeTableResponse) (e
 			tasks.Rewritten = tasks.Rewriting
 		}
 	}
+	if rewritten.ChangesRows {
+		result.Change.Operation = iceberg.Overwrite
+	}
 	result.Change.Schema = rewritten.Schema
 	result.Change.Tasks = &tasks
 	result.Change.Missed = &ledger

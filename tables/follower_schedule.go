@@ -19,15 +19,15 @@ const (
 	sharing
 	// converting runs a round.
 	converting
-	// serving runs a pass of a requested rewrite or erasure.
+	// serving runs a pass of a widening, or of a requested rewrite or erasure.
 	serving
 	// maintaining runs a pass that merges files.
 	maintaining
 	// auditing counts the gaps that no round has seen, and the missed rows from before feature level 12.
 	auditing
 
-	// joiningNumbers is a part of converting, and droppingDays a part of maintaining. Both are listed because each has a separate pause.
-	joiningNumbers
+	// beginningWidening is a part of converting, and droppingDays a part of maintaining. Both are listed because each has its own pause.
+	beginningWidening
 	droppingDays
 
 	taskCount
@@ -103,7 +103,7 @@ func (f *follower) nextTask(v *view) task {
 // if the records can wait. A table that is due requests a shared read if other tables can take part, and then waits for the share.
 func (f *follower) nextOfRound(v *view) task {
 	switch {
-	case !v.isWaiting() || !f.mayRun(converting):
+	case !v.isWaiting() || !f.mayRun(converting) || f.holdsRows(v):
 		return noTask
 	case v.share != nil || f.isUrgent(v):
 		return converting
@@ -138,7 +138,7 @@ func (f *follower) dueIn(v *view) time.Duration {
 // mayShare reports whether the table may take part in a shared read, which can make the table's next round early. A table whose last round
 // was recent does not take part, so that frequent rounds or failures of another table cannot multiply this table's commits.
 func (f *follower) mayShare(v *view) bool {
-	isHealthy := f.state == loaded && f.failed == 0 && f.mayRun(converting)
+	isHealthy := f.state == loaded && f.failed == 0 && f.mayRun(converting) && !f.holdsRows(v)
 	hasNoRecentRound := f.now().Sub(f.schedule.lastRound) >= v.maxLag/3
 	isSmall := v.backlog.Records > 0 && f.reads.isSmallEnough(v.backlog.Bytes)
 	canWait := v.isWaiting() && !f.isUrgent(v) && v.share == nil

@@ -12,6 +12,10 @@ import (
 // untyped is the Semantic of a column that was created while its table ignored Kafka Connect's types.
 const untyped = "cpnode.Untyped"
 
+// finalType is the Semantic of a decimal or binary column that a widening has created because no type could hold all values exactly. Such a
+// column converts the values of its own family, instead of widening again.
+const finalType = "cpnode.Final"
+
 // upgrade returns the Cast from an untyped column's values to the field's current type, or nil if there is no such Cast. For example, a
 // legacy table stored a Debezium date as an int, which the Cast converts to a date.
 func upgrade(stored, typed *datum.Type) Cast {
@@ -28,7 +32,43 @@ var integerDigits = map[datum.Kind]int{datum.Int: 10, datum.Long: 19}
 var (
 	numbers = []datum.Kind{datum.Int, datum.Long, datum.Decimal, datum.Float, datum.Double}
 	times   = []datum.Kind{datum.Date, datum.Timestamp, datum.TimestampTZ}
+	texts   = []datum.Kind{datum.Binary, datum.String}
 )
+
+// familyOf returns the kinds that a kind can widen from or to without turning its values into another form.
+func familyOf(kind datum.Kind) []datum.Kind {
+	for _, family := range [][]datum.Kind{numbers, times, texts} {
+		if slices.Contains(family, kind) {
+			return family
+		}
+	}
+	return []datum.Kind{kind}
+}
+
+// keepsValues reports whether all values of one type keep their form in another type: numbers stay numbers, times stay times, and nothing
+// becomes text.
+func keepsValues(from, to *datum.Type) bool {
+	return slices.Contains(familyOf(from.Kind), to.Kind) && !slices.ContainsFunc(from.Fields, func(f datum.Field) bool {
+		joined := fieldTypeOf(to, f.Name)
+		return joined == nil || !keepsValues(f.Type, joined)
+	})
+}
+
+// fieldTypeOf returns the type of the field of t with the given name, or nil.
+func fieldTypeOf(t *datum.Type, name string) *datum.Type {
+	if at := slices.IndexFunc(t.Fields, func(f datum.Field) bool { return f.Name == name }); at >= 0 {
+		return t.Fields[at].Type
+	}
+	return nil
+}
+
+// innermostOf is Column.innermost for a type.
+func innermostOf(t *datum.Type) *datum.Type {
+	for t.Kind == datum.List || t.Kind == datum.Map {
+		t = t.Fields[len(t.Fields)-1].Type
+	}
+	return t
+}
 
 // join returns the narrowest type that can hold the values of both types, such as string for a long and a string. A rewrite gives a joiner
 // this type.
@@ -37,7 +77,7 @@ var (
 // legacy table stored a Debezium date as an int, and the join of that int and a date is a date.
 func join(earlier, later *datum.Type) *datum.Type {
 	switch {
-	case declared.Is(earlier.Semantic):
+	case declared.Is(earlier.Semantic), earlier.Semantic == finalType && slices.Contains(familyOf(earlier.Kind), later.Kind):
 		return earlier
 	case declared.Is(later.Semantic) || upgrade(earlier, later) != nil:
 		return later
@@ -61,16 +101,13 @@ func join(earlier, later *datum.Type) *datum.Type {
 	return joined
 }
 
-// joinKinds returns the narrowest kind that can hold both kinds. Within the numbers or the times, the result is the wider kind. Otherwise
-// the result is JSON if either kind is nested or JSON, and String if not.
+// joinKinds returns the narrowest kind that can hold both kinds. Within a family, the result is the wider kind. Otherwise the
+// result is JSON if either kind is nested or JSON, and String if not.
 func joinKinds(a, b datum.Kind) datum.Kind {
 	if a == b {
 		return a
 	}
-	for _, family := range [][]datum.Kind{numbers, times} {
-		if !slices.Contains(family, a) || !slices.Contains(family, b) {
-			continue
-		}
+	if family := familyOf(a); slices.Contains(family, b) {
 		wider := family[max(slices.Index(family, a), slices.Index(family, b))]
 		if wider == datum.Float { // a float has too few digits for the other kinds
 			return datum.Double

@@ -124,18 +124,24 @@ func (s *Schema) CappedByRewrite() []string { return s.Paths(s.MayBeOversized) }
 
 // joinerFor creates the column that replaces all columns of a field at the end of a rewrite.
 func (e *evolution) joinerFor(parent *Column, field *plannedField) *Column {
-	first := field.columns[0]
 	typ := field.joinedType()
 	isDeclared := field.declaration != nil && field.declaration.CanHave(typ.Kind)
 	anySpelling := isDeclared || slices.ContainsFunc(field.columns, func(c *Column) bool { return c.AnySpelling })
-	c := e.create(&datum.Field{Name: first.Source, Type: typ, Plain: first.Plain, AnySpelling: anySpelling})
+	c := e.newJoiner(parent, field.columns, typ, anySpelling)
 	isCapped := slices.ContainsFunc(field.columns, func(member *Column) bool { return e.capsScaleOf(member.innermost()) })
 	if leaf := c.innermost(); isCapped && leaf.Kind == datum.Decimal && !c.IsDeclared() {
 		leaf.Scale = min(leaf.Scale, connect.CappedScale)
 	}
+	return c
+}
+
+// newJoiner creates a column of the given type that replaces some children of parent.
+func (e *evolution) newJoiner(parent *Column, members []*Column, typ *datum.Type, anySpelling bool) *Column {
+	first := members[0]
+	c := e.create(&datum.Field{Name: first.Source, Type: typ, Plain: first.Plain, AnySpelling: anySpelling})
 	c.Name = parent.freeName(first.Name + "_rewritten")
 	c.Distinct = first.Distinct
-	for _, member := range field.columns {
+	for _, member := range members {
 		c.Joins = append(c.Joins, member.ID)
 	}
 	return c
@@ -208,14 +214,15 @@ func (c *Column) inherit(replaced *Column) {
 }
 
 // Continuing returns the schema to use after the table is rewound to an earlier version, whose schema is s. The result is the current
-// schema, which can still read the earlier files, unless a rewrite has begun or ended since s. After a rewrite, the result is a copy of s
-// whose ids continue after the current schema's ids, so that no schema id or column id is assigned twice.
+// schema, which can still read the earlier files, unless a rewrite has begun or ended since s, or a widening has ended. The result is then
+// a copy of s whose ids continue after the current schema's ids, so that no schema id or column id is assigned twice.
 func (s *Schema) Continuing(current *Schema) *Schema {
-	if s.Generation == current.Generation {
+	remaining := map[int]bool{}
+	current.Root.each(func(c *Column) { remaining[c.ID] = true })
+	// The Generation of a legacy table does not show a widening.
+	hasLostColumns := slices.ContainsFunc(s.Root.Leaves(), func(c *Column) bool { return !remaining[c.ID] })
+	if s.Generation == current.Generation && !hasLostColumns {
 		return current
 	}
-	next := *s // the files from the time of s do not have the columns of a later rewrite
-	next.ID = max(s.ID, current.ID) + 1
-	next.LastColumnID = max(s.LastColumnID, current.LastColumnID)
-	return &next
+	return s.After(current) // the files from the time of s do not have the columns of a later rewrite
 }

@@ -2,6 +2,7 @@ package convert
 
 import (
 	"fmt"
+	"reflect"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -16,8 +17,8 @@ func (x *table) drawVersion(t *rapid.T) {
 	x.current.FormatVersion = rapid.SampledFrom([]iceberg.FormatVersion{iceberg.V2, iceberg.V3}).Draw(t, "format version")
 }
 
-// lineages returns the lineage of each row by its partition and offset. It returns nil in version 2.
-func (x *table) lineages() map[string]tablerows.Lineage {
+// rowsWithLineage returns each row by its partition and offset. It returns nil in version 2.
+func (x *table) rowsWithLineage() map[string]tablerows.Row {
 	if !x.current.HasLineage() {
 		return nil
 	}
@@ -26,20 +27,33 @@ func (x *table) lineages() map[string]tablerows.Lineage {
 	require.NoError(x, err)
 	rows, err := folder.Rows(x.ctx, metadata)
 	require.NoError(x, err)
-	lineages := map[string]tablerows.Lineage{}
+	byRecord := map[string]tablerows.Row{}
 	for _, row := range rows {
 		kafka := row["_kafka"].(tablerows.Row)
-		lineages[fmt.Sprint(kafka["partition"], "@", kafka["offset"])] = tablerows.LineageOf(row)
+		byRecord[fmt.Sprint(kafka["partition"], "@", kafka["offset"])] = row
 	}
-	return lineages
+	return byRecord
 }
 
-// keepsLineage returns a function that verifies that each remaining row still has its present lineage.
+// keepsLineage returns a function that verifies that each remaining row still has its id. A row also keeps its sequence number, unless the
+// commit in between may have changed the row.
 func (x *table) keepsLineage() func() {
-	before := x.lineages()
+	before := x.rowsWithLineage()
+	columnIDs := x.current.Schema().LastColumnID
+	wasRewriting := x.waiting > 0
 	return func() {
-		for record, lineage := range x.lineages() {
-			require.Equal(x, before[record], lineage, record)
+		addsColumns := wasRewriting || x.current.Schema().LastColumnID > columnIDs
+		for record, row := range x.rowsWithLineage() {
+			want := tablerows.LineageOf(before[record])
+			got := tablerows.LineageOf(row)
+			stored := before[record]["_kafka"].(tablerows.Row)
+			isRenewed := got.LastUpdated == x.current.Current().SequenceNumber
+			mayChange := addsColumns || stored["error"] != nil || stored["other_fields"] != nil ||
+				!reflect.DeepEqual(before[record]["value"], row["value"])
+			if mayChange && isRenewed {
+				want.LastUpdated = got.LastUpdated
+			}
+			require.Equal(x, want, got, record)
 		}
 	}
 }

@@ -23,6 +23,8 @@ type Result struct {
 	Ledger missed.Ledger
 	// Failure is why some records were left for a later round, or nil.
 	Failure error
+	// ChangesRows means that a pass of a rewrite or a widening changes what a query returns for some row.
+	ChangesRows bool
 
 	// listsAll means that an upsert table's round has searched the existing files, and lists each of them in kept or removed.
 	listsAll      bool

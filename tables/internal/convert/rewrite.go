@@ -75,7 +75,7 @@ func Rewrite(ctx context.Context, job *Job, entries []iceberg.Entry, areLast boo
 	if areLast {
 		schema = schema.EndRewrite()
 	}
-	result, err := w.replaceAll(ctx, files, schema)
+	result, err := w.replaceAll(ctx, files, schema, areLast)
 	w.shapes.recordSeparateSpellings(&result.Missed)
 	return result, err
 }
@@ -85,8 +85,10 @@ func loadAll(ctx context.Context, folder *iceberg.Folder, entries []iceberg.Entr
 	return files, inParallel(ctx, len(files), func(ctx context.Context, i int) error { return files[i].load(ctx, folder, &entries[i]) })
 }
 
-// replaceAll writes a copy of each file in the given schema, concurrently, and returns the new files.
-func (w *rewriter) replaceAll(ctx context.Context, files []storedFile, schema *columns.Schema) (*Result, error) {
+// replaceAll writes a copy of each file in the given schema, concurrently, and returns the new files. areLast means that the
+// commit of these files ends the rewrite or the widening.
+func (w *rewriter) replaceAll(ctx context.Context, files []storedFile, schema *columns.Schema, areLast bool) (*Result, error) {
+	w.changing = w.Schema.Changing()
 	layout := datafile.NewCopyLayout(schema, w.Base.HasLineage())
 	result := &Result{Schema: schema, Entries: make([]iceberg.Entry, len(files))}
 	err := inParallel(ctx, len(files), func(ctx context.Context, i int) (err error) {
@@ -95,6 +97,8 @@ func (w *rewriter) replaceAll(ctx context.Context, files []storedFile, schema *c
 	})
 	result.Undecoded = w.failed.Load()
 	result.Missed = w.missed.Tally
+	// Queries of a field see the joined values of all earlier passes only from the last commit on.
+	result.ChangesRows = w.changesRows.Load() || (areLast && len(w.changing) > 0)
 	return result, err
 }
 
@@ -114,6 +118,9 @@ type rewriter struct {
 	shapes *shapes
 	failed atomic.Int64 // the net change in the number of rows with an error
 	missed sharedTally
+
+	changing    map[int]bool // the result of Schema.Changing
+	changesRows atomic.Bool
 }
 
 // storedFile is a data file that is being rewritten.
@@ -163,20 +170,6 @@ func (w *rewriter) replace(ctx context.Context, f *storedFile, layout *datafile.
 	return w.Folder.WriteDataFile(ctx, w.Origin.DataPath(f.Partition.Day, n), f.Partition.Day, file)
 }
 
-// lineageCopier returns a function that copies a stored row's lineage (the Iceberg v3 row id and sequence number) to a row group. The
-// function does nothing in a table of an earlier format version.
-func (w *rewriter) lineageCopier(f *storedFile) (func(position int64, to *datafile.RowGroup) error, error) {
-	if !w.Base.HasLineage() {
-		return func(int64, *datafile.RowGroup) error { return nil }, nil
-	}
-	reader, err := datafile.NewLineageReader(datafile.InMemory(f.content, f.Rows), f.inherited)
-	return func(position int64, to *datafile.RowGroup) error {
-		lineage, err := reader.At(position)
-		to.AddLineage(lineage)
-		return f.damage(err)
-	}, f.damage(err)
-}
-
 // copyRows copies a stored file's live rows to a new file. The row group boundaries are kept, so that the row groups need no more memory
 // than before. f.redecoding marks the rows whose raw record value is decoded into columns during the copy.
 func (w *rewriter) copyRows(ctx context.Context, f *storedFile, to *datafile.File) error {
@@ -184,13 +177,13 @@ func (w *rewriter) copyRows(ctx context.Context, f *storedFile, to *datafile.Fil
 	if err != nil {
 		return err
 	}
-	copyLineage, err := w.lineageCopier(f)
+	lineage, err := w.newLineageCopier(f, reader.Type)
 	if err != nil {
 		return err
 	}
 	c := rowCopier{stored: reader.Type, retired: w.retiredOf(reader.Type), types: map[*shape]*datum.Type{}}
 	c.misfits = &misfits{stored: reader.Type}
-	// Retype has no decoders.
+	// Widen has no decoders.
 	if w.decoders != nil { // only a rewrite recounts the missed rows, so only a rewrite may restore misfits
 		c.misfits = newMisfits(w.Schema, reader.Type)
 	}
@@ -219,11 +212,12 @@ func (w *rewriter) copyRows(ctx context.Context, f *storedFile, to *datafile.Fil
 			c.group = to.BeginRowGroup()
 			c.arena.Spent = datum.Budget{}
 		}
-		if err == nil {
-			err = copyLineage(reader.Position(), c.group)
-		}
+		lineage.beginRow(&stored, how.shape != nil)
 		if err == nil {
 			err = c.add(&stored, how)
+		}
+		if err == nil {
+			err = lineage.endRow(reader.Position(), c.group)
 		}
 		if err != nil {
 			return err

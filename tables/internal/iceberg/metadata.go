@@ -202,6 +202,9 @@ func (m *Metadata) properties() object {
 		}
 		properties[declaredProperty] = strings.Join(items, " ")
 	}
+	if m.Widening != nil {
+		properties[WideningProperty] = m.Widening.describe()
+	}
 	if skipped := m.Missed.Absent.Skipped; skipped > 0 {
 		properties[SkippedProperty] = strconv.FormatInt(skipped, 10)
 	}

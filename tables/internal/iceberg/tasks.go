@@ -8,7 +8,7 @@ import (
 	"github.com/cpnode/cpnode/tables/internal/missed"
 )
 
-// Tasks records the progress of user-requested work that takes several commits: rewrites and erasures.
+// Tasks records the progress of the work that takes several commits: rewrites, erasures and widenings. At most one of them is running.
 type Tasks struct {
 	// Rewritten counts the completed rewrite requests.
 	Rewritten int64 `json:"rewritten,omitempty"`
@@ -26,6 +26,10 @@ type Tasks struct {
 	Truncation *Moment `json:"truncation,omitempty"`
 	// Emptied is nil until the first erasure or rewrite at feature level 12.
 	Emptied *Emptied `json:"emptied,omitempty"`
+	// Widening is the running widening, or nil. Only a cluster of feature level 13 commits a Widening.
+	Widening *Widening `json:"widening,omitempty"`
+	// CheckedID is the highest column id at the last attempt to join the splits and spellings of earlier releases. No attempt is repeated.
+	CheckedID int `json:"joins-checked,omitempty"`
 }
 
 // Emptied lists the columns in which erased rows had values. The next rewrite drops such a column if the column is empty, because the

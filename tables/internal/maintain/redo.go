@@ -19,22 +19,46 @@ func Redo(ctx context.Context, job *Job, replace Replacer) (Result, error) {
 	if err != nil {
 		return Result{}, err
 	}
-	var entries []iceberg.Entry
-	bytesLeft := p.FileBytes / 2 // less than for a merge, because copying rows costs more than copying columns
-	for _, f := range old {
-		isFull := f.File.Bytes > bytesLeft || len(entries) == maxMergedFiles
-		if isFull && len(entries) > 0 {
+	var taken redoBatch
+	for i, f := range old {
+		if !taken.add(&p.Rules, &f.File) {
+			old = old[:i]
 			p.more = true
 			break
 		}
+	}
+	return p.replaceFiles(ctx, old, replace)
+}
+
+// redoBatch counts the files that one pass of a rewrite or a widening replaces.
+type redoBatch struct {
+	files int
+	bytes int64
+}
+
+// add counts a file, unless the file must wait for the next pass. The first file is always accepted, so that every pass makes progress.
+func (b *redoBatch) add(rules *Rules, file *iceberg.DataFile) bool {
+	// The limit is lower than for a merge, because copying rows costs more than copying columns.
+	isFull := b.bytes+file.Bytes > rules.FileBytes/2 || b.files == maxMergedFiles
+	if isFull && b.files > 0 {
+		return false
+	}
+	b.files++
+	b.bytes += file.Bytes
+	return true
+}
+
+// replaceFiles replaces some files of the pass, and returns the pass's result.
+func (p *pass) replaceFiles(ctx context.Context, old []*file, replace Replacer) (Result, error) {
+	var entries []iceberg.Entry
+	for _, f := range old {
 		entries = append(entries, f.Entry)
-		bytesLeft -= f.File.Bytes
 	}
 	replacements, err := replace(ctx, entries, !p.more)
 	if err != nil {
 		return Result{}, err
 	}
-	for i, f := range old[:len(entries)] {
+	for i, f := range old {
 		p.remove(f)
 		f.Entry = replacements[i]
 		f.AddTo(&p.totals, 1)

@@ -1,0 +1,251 @@
+package server_test
+
+import (
+	"encoding/base64"
+	"encoding/binary"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/cpnode/cpnode/objectstore"
+	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/test/framework/tablerows"
+	"github.com/cpnode/cpnode/test/framework/testbed"
+)
+
+// typed returns a record of Kafka Connect's JsonConverter with the single field x. attributes are the members of the field's schema.
+func typed(attributes, value string) string {
+	return fmt.Sprintf(`{"schema": {"type": "struct", "fields": [{"field": "x", "optional": true, %s}]}, "payload": {"x": %s}}`,
+		attributes, value)
+}
+
+func typedAs(kind, value string) string { return typed(fmt.Sprintf(`"type": %q`, kind), value) }
+
+func decimal(unscaled int64, precision, scale int) string {
+	attributes := fmt.Sprintf(`"type": "bytes", "name": "org.apache.kafka.connect.data.Decimal", `+
+		`"parameters": {"scale": "%d", "connect.decimal.precision": "%d"}`, scale, precision)
+	return typed(attributes, `"`+base64.StdEncoding.EncodeToString(binary.BigEndian.AppendUint64(nil, uint64(unscaled)))+`"`)
+}
+
+// eachVersion calls visit with the metadata of each committed version, the oldest first.
+func (n *tableNode) eachVersion(visit func(*tablerows.Metadata, []tablerows.Row)) {
+	folder := n.folderOf(n.commit())
+	var paths []string
+	require.NoError(n, folder.List(n.Context(), "metadata/", "", func(o objectstore.Object) bool {
+		if strings.HasSuffix(o.Key, ".json") {
+			paths = append(paths, o.Key)
+		}
+		return true
+	}))
+	for _, path := range slices.Sorted(slices.Values(paths)) {
+		metadata, err := folder.Load(n.Context(), path)
+		require.NoError(n, err)
+		rows, err := folder.Rows(n.Context(), metadata)
+		require.NoError(n, err)
+		visit(metadata, rows)
+	}
+}
+
+func (n *tableNode) metadata() *tablerows.Metadata {
+	t := n.commit()
+	metadata, err := n.folderOf(t).Load(n.Context(), t.Metadata)
+	require.NoError(n, err)
+	return metadata
+}
+
+func texts(values []any) (all []string) {
+	for _, value := range values {
+		all = append(all, fmt.Sprint(value))
+	}
+	return all
+}
+
+func TestAWideningKeepsEveryValue(t *testing.T) {
+	const date = `"type": "int32", "name": "org.apache.kafka.connect.data.Date"`
+	const timestamp = `"type": "int64", "name": "org.apache.kafka.connect.data.Timestamp"`
+	for name, c := range map[string]struct {
+		records []string
+		kind    string
+		want    []string
+	}{
+		"a fraction": {[]string{`{"x": 2}`, `{"x": 2.5}`, `{"x": 3}`}, "double", []string{"2", "2.5", "3"}},
+		"a fraction after a long that no double holds": {
+			[]string{`{"x": 9007199254740993}`, `{"x": 0.5}`, `{"x": 0.25}`}, "decimal(38, 18)",
+			[]string{"9007199254740993", "0.5", "0.25"},
+		},
+		"a schema's double after such a long": {
+			[]string{typedAs("int64", "9007199254740993"), typedAs("double", "0.5"), typedAs("double", "1.5")}, "decimal(38, 18)",
+			[]string{"9007199254740993", "0.5", "1.5"},
+		},
+		"a larger scale": {[]string{decimal(1025, 10, 2), decimal(205001, 12, 4)}, "decimal(12, 4)", []string{"10.25", "20.5001"}},
+		"one digit after another": {
+			[]string{decimal(11, 9, 1), decimal(101, 10, 2), decimal(1001, 11, 3), decimal(10001, 12, 4)}, "decimal(17, 9)",
+			[]string{"1.1", "1.01", "1.001", "1.0001"},
+		},
+		"more than 38 digits": {[]string{decimal(7, 38, 0), decimal(12345, 10, 4)}, "decimal(38, 4)", []string{"7", "1.2345"}},
+		"a date and a timestamp": {
+			[]string{typed(date, "1"), typed(timestamp, "5")}, "timestamptz", []string{"86400000000", "5000"},
+		},
+		"a schema's string": {[]string{typedAs("int32", "7"), typedAs("string", `"seven"`)}, "string", []string{"7", "seven"}},
+		"bytes that are no text": {
+			[]string{typedAs("bytes", `"/w=="`), typedAs("string", `"a"`), typedAs("string", `"b"`)}, "binary", []string{"\xff", "a", "b"},
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			testbed.Run(t, func(t *testbed.Bed) {
+				n := startJSONTable(t, false)
+				table := n.commit(c.records...)
+				require.Equal(t, "0", missedOf(table))
+				require.Equal(t, c.kind, n.metadata().Schema().Types()["x"])
+				n.eachVersion(func(metadata *tablerows.Metadata, _ []tablerows.Row) {
+					require.LessOrEqual(t, len(metadata.Schema().Fields), 3, "the built-in columns and x")
+				})
+				got := texts(column(n.rows(), "x"))
+				for i := range got {
+					if strings.Contains(got[i], ".") {
+						got[i] = strings.TrimSuffix(strings.TrimRight(got[i], "0"), ".")
+					}
+				}
+				require.ElementsMatch(t, c.want, got)
+			})
+		})
+	}
+}
+
+// manyDays gives a table more files than one pass examines: one file for each day.
+const manyDays = 1100
+
+// fillDays adds a row for each of manyDays, with the amount 1 in every hundredth row.
+func (n *tableNode) fillDays() *ops.DescribeTableResponse {
+	var records []*kgo.Record
+	for day := range manyDays {
+		value := `{"id": 1}`
+		if day%100 == 0 {
+			value = `{"id": 1, "amount": 1}`
+		}
+		records = append(records, &kgo.Record{Timestamp: time.Unix(int64(day+1)*86400, 0), Value: []byte(value)})
+	}
+	n.produce(kafkaClient(n.Bed, n.Server), records...)
+	return n.await(func(t *ops.DescribeTableResponse) bool { return t.Totals.Rows == manyDays })
+}
+
+func sumOf(rows []tablerows.Row, name string) (sum float64) {
+	for _, value := range column(rows, name) {
+		switch number := value.(type) {
+		case int64:
+			sum += float64(number)
+		case float64:
+			sum += number
+		}
+	}
+	return sum
+}
+
+func TestAWideningTakesSeveralPassesAndRewritesOnlyFilesWithValues(t *testing.T) {
+	testbed.Run(t, func(t *testbed.Bed) {
+		n := startJSONTable(t, false)
+		n.fillDays()
+		n.commit(`{"amount": 0.5}`)
+		var rewritten int
+		var kinds []string
+		n.eachVersion(func(metadata *tablerows.Metadata, rows []tablerows.Row) {
+			if len(rows) < manyDays {
+				return
+			}
+			require.InDelta(t, 11+0.5*float64(len(rows)-manyDays), sumOf(rows, "amount"), 0)
+			require.Len(t, metadata.Schema().Fields, 4, "queries see no column that is being filled")
+			var removed int
+			_ = json.Unmarshal([]byte(metadata.Snapshots[len(metadata.Snapshots)-1].Summary["deleted-data-files"]), &removed) // or absent
+			if removed > 0 {
+				rewritten += removed
+				kinds = append(kinds, metadata.Schema().Types()["amount"])
+			}
+		})
+		require.Equal(t, 11, rewritten)
+		require.Equal(t, "long", kinds[0], "the first pass does not end the widening")
+		require.Equal(t, "double", n.metadata().Schema().Types()["amount"])
+	})
+}
+
+func TestAWideningKeepsEmptyListsAndStructs(t *testing.T) {
+	testbed.Run(t, func(t *testbed.Bed) {
+		n := startJSONTable(t, false)
+		n.commit(`{"id": 1, "sizes": [1], "box": {"width": 1}}`, `{"id": 2, "sizes": []}`, `{"id": 3, "box": {}}`, `{"id": 4}`)
+		n.commit(`{"id": 5, "sizes": [1.5], "box": {"width": 1.5}}`)
+		snapshots := n.metadata().Snapshots
+		require.Equal(t, "3", snapshots[len(snapshots)-2].Summary["deleted-data-files"], "one pass widens both columns")
+		require.Contains(t, column(n.rows(), "box"), tablerows.Row{"width": nil})
+	})
+}
+
+func TestAnUpsertTableWidensWithoutItsReplacedRows(t *testing.T) {
+	testbed.Run(t, func(t *testbed.Bed) {
+		n := startTableNode(t, nil)
+		n.recreateAsV3("upsert", "json")
+		client := kafkaClient(t, n.Server)
+		upsert := func(key, value string) *kgo.Record { return &kgo.Record{Key: []byte(key), Value: []byte(value)} }
+		n.produce(client, upsert("a", `{"id": 1, "x": 1}`), upsert("b", `{"id": 2, "x": 2}`))
+		n.rows()
+		n.produce(client, upsert("a", `{"id": 1, "x": 3}`))
+		before := n.lineages("id")
+		n.produce(client, upsert("c", `{"id": 3, "x": 0.5}`))
+		require.ElementsMatch(t, []any{3.0, 2.0, 0.5}, column(n.rows(), "x"))
+		require.Subset(t, n.lineages("id"), before)
+	})
+}
+
+func TestNewRowsWaitForALostFileThatAWideningNeeds(t *testing.T) {
+	testbed.Run(t, func(t *testbed.Bed) {
+		n := startJSONTable(t, false)
+		folder := n.folderOf(n.commit(`{"x": 1}`))
+		var path string
+		require.NoError(t, folder.List(t.Context(), "data/", "", func(o objectstore.Object) bool {
+			path = o.Key
+			return false
+		}))
+		content, err := folder.Read(t.Context(), path)
+		require.NoError(t, err)
+		require.NoError(t, folder.Delete(t.Context(), []string{path})[0])
+
+		produce(t, n.Server, `{"x": 0.5}`)
+		blocked := n.await(func(t *ops.DescribeTableResponse) bool { return t.Problem != "" })
+		require.Contains(t, blocked.Problem, "wait until the table's files are repaired")
+		require.EqualValues(t, 1, blocked.Totals.Rows)
+
+		require.NoError(t, folder.Put(t.Context(), path, strings.NewReader(string(content)), int64(len(content))))
+		_, err = runWorker(t, n.Server, "table-sweeper")
+		require.NoError(t, err)
+		require.ElementsMatch(t, []any{1.0, 0.5}, column(n.rows(), "x"))
+	})
+}
+
+func TestARewriteRenewsOnlyTheRowsThatItChanges(t *testing.T) {
+	testbed.Run(t, func(t *testbed.Bed) {
+		n := startTableNode(t, nil)
+		n.recreateAsV3("append", "json")
+		n.commit(`{"total": 10}`)
+		n.configure("table.format", "bytes")
+		n.commit(`{"total": 20}`)
+		before := n.lineages("total")
+		n.configure("table.format", "json")
+		lastOperation := func() (string, int64) {
+			n.rewrite()
+			snapshots := n.metadata().Snapshots
+			return snapshots[len(snapshots)-1].Summary["operation"], snapshots[len(snapshots)-1].SequenceNumber
+		}
+		operation, number := lastOperation()
+		require.Equal(t, "overwrite", operation)
+		want := map[any]tablerows.Lineage{int64(10): before[int64(10)], int64(20): {RowID: before[nil].RowID, LastUpdated: number}}
+		require.Equal(t, want, n.lineages("total"))
+
+		operation, _ = lastOperation()
+		require.Equal(t, "replace", operation)
+		require.Equal(t, want, n.lineages("total"))
+	})
+}

@@ -1,0 +1,61 @@
+package convert
+
+import (
+	"bytes"
+
+	"github.com/cpnode/cpnode/internal/kafka/datum"
+	"github.com/cpnode/cpnode/tables/internal/columns"
+	"github.com/cpnode/cpnode/tables/internal/datafile"
+)
+
+// lineageCopier detects which rows of a stored file a rewrite or a widening changes, and copies the rows' lineage: the row id and the
+// sequence number of Iceberg v3. A changed row keeps its id and gets the commit's sequence number, so that incremental readers see the row
+// again.
+type lineageCopier struct {
+	w      *rewriter
+	file   *storedFile
+	stored *datum.Type
+	// reader is nil in a table of an earlier format version. renewed is the sequence number for changed rows.
+	reader  *datafile.LineageReader
+	renewed int64
+
+	// The state of the current row. kafka holds the row's _kafka fields, which the copy modifies in place. before has their original values.
+	isChanged     bool
+	kafka, before []datum.Value
+}
+
+func (w *rewriter) newLineageCopier(f *storedFile, stored *datum.Type) (_ *lineageCopier, err error) {
+	c := &lineageCopier{w: w, file: f, stored: stored}
+	if w.Base.HasLineage() {
+		c.renewed = w.Base.NextSequenceNumber(w.Origin)
+		c.reader, err = datafile.NewLineageReader(datafile.InMemory(f.content, f.Rows), f.inherited)
+	}
+	return c, f.damage(err)
+}
+
+// beginRow must be called before a stored row is copied. isDecoded means that the copy decodes the row's raw record value.
+func (c *lineageCopier) beginRow(row *datum.Value, isDecoded bool) {
+	c.isChanged = isDecoded || (len(c.w.changing) > 0 && hasValueIn(c.w.changing, c.stored, row))
+	c.kafka = row.Items[columns.Kafka].Items
+	c.before = append(c.before[:0], c.kafka...)
+}
+
+// endRow must be called after the row at a position has been copied, and adds the row's lineage to the row group.
+func (c *lineageCopier) endRow(position int64, to *datafile.RowGroup) error {
+	// A value that is restored, rounded or rejected changes _kafka.error or _kafka.other_fields.
+	for i := range c.kafka {
+		c.isChanged = c.isChanged || !bytes.Equal(c.kafka[i].Bytes, c.before[i].Bytes)
+	}
+	if c.isChanged {
+		c.w.changesRows.Store(true)
+	}
+	if c.reader == nil {
+		return nil
+	}
+	lineage, err := c.reader.At(position)
+	if c.isChanged {
+		lineage.SequenceNumber = c.renewed
+	}
+	to.AddLineage(lineage)
+	return c.file.damage(err)
+}

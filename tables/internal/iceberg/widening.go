@@ -1,0 +1,100 @@
+package iceberg
+
+import (
+	"encoding/binary"
+	"encoding/json"
+	"errors"
+	"slices"
+
+	"github.com/cpnode/cpnode/tables/internal/columns"
+)
+
+// Widening is the state of a running widening, which replaces the columns of some fields with wider columns. A Widening is immutable.
+type Widening struct {
+	// Schema has the table's columns and their replacements. The rewritten files have all these columns, but the table's Iceberg schema
+	// gets the replacements only with the last commit. Engines ignore a file's columns that the Iceberg schema does not have.
+	Schema *columns.Schema `json:"schema"`
+	// Below is the sequence number at which the widening began. The files with a lower sequence number are examined in path order, and
+	// After is the last file that was examined.
+	Below int64  `json:"below"`
+	After string `json:"after,omitempty"`
+	// Done counts the examined files, and Files is the number of files at the beginning.
+	Done  int64 `json:"done"`
+	Files int64 `json:"files"`
+	// JoinsStored means that the widening joins the splits and spellings of earlier releases. No new row depends on such a widening.
+	// CheckedID then becomes Tasks.CheckedID at the end.
+	JoinsStored bool `json:"joins-stored,omitempty"`
+	CheckedID   int  `json:"joins-checked,omitempty"`
+}
+
+type plainWidening Widening
+
+// storedWidening adds the properties of the columns that the JSON form of a schema omits.
+type storedWidening struct {
+	*plainWidening
+	Notes columns.Notes `json:"notes"`
+}
+
+// MarshalJSON encodes the widening with all properties of its columns.
+func (w *Widening) MarshalJSON() ([]byte, error) {
+	return json.Marshal(storedWidening{(*plainWidening)(w), w.Schema.Notes()})
+}
+
+// UnmarshalJSON is the reverse of MarshalJSON.
+func (w *Widening) UnmarshalJSON(text []byte) error {
+	stored := storedWidening{plainWidening: (*plainWidening)(w)}
+	if err := json.Unmarshal(text, &stored); err != nil {
+		return err
+	}
+	if w.Schema == nil {
+		return errors.New("its widening has no schema")
+	}
+	w.Schema.SetNotes(stored.Notes)
+	return nil
+}
+
+// WideningProperty is the table property that holds a WideningProgress as JSON, while a widening is running.
+const WideningProperty = "cpnode.widening"
+
+// WideningProgress describes a running widening to users.
+type WideningProgress struct {
+	// Types holds the new type of each field, by the field's path.
+	Types map[string]string `json:"types"`
+	// Done of the table's Files have been rewritten, or were found to need no rewrite.
+	Done  int64 `json:"done"`
+	Files int64 `json:"files"`
+}
+
+func (w *Widening) describe() string {
+	text, _ := json.Marshal(WideningProgress{w.Schema.Joining(), w.Done, w.Files}) // strings and numbers always encode
+	return string(text)
+}
+
+// NextSequenceNumber returns the sequence number of the snapshot that a commit with the given origin adds to a table that has commits.
+func (t *Table) NextSequenceNumber(origin Origin) int64 {
+	next := Snapshot{SequenceNumber: t.Current().SequenceNumber + 1}
+	if t.HasLineage() {
+		next.beginLineage(t, &Change{Origin: origin})
+	}
+	return next.SequenceNumber
+}
+
+// HasValues reports whether the statistics show that a primitive column has a value in the file.
+func (d *DataFile) HasValues(columnID int) bool {
+	return slices.ContainsFunc(d.NullCounts, func(nulls columnStat[int64]) bool { return int(nulls.ID) == columnID && nulls.Value < d.Rows })
+}
+
+// FitsDouble reports whether the statistics show that a double holds all values of a long column in the file.
+func (d *DataFile) FitsDouble(columnID int) bool {
+	fits := func(bound columnStat[[]byte]) bool {
+		const intBytes = 4 // the file was written before the column was promoted
+		switch {
+		case int(bound.ID) != columnID:
+			return false
+		case len(bound.Value) == 2*intBytes:
+			return columns.FitsDouble(int64(binary.LittleEndian.Uint64(bound.Value)))
+		}
+		return len(bound.Value) == intBytes
+	}
+	return d.IsAllNull(columnID) || (slices.ContainsFunc(d.LowerBounds, fits) && slices.ContainsFunc(d.UpperBounds, fits))
+}

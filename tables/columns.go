@@ -55,11 +55,11 @@ type Notes struct {
 	UnmatchedTypes []string `json:"unmatched_types,omitzero"`
 	// SkippedOffsets is the number of offsets that the topic had already deleted when the table was created.
 	SkippedOffsets int64 `json:"skipped_offsets,omitzero"`
+	// Widening is the progress of the running widening, or nil.
+	Widening *iceberg.WideningProgress `json:"widening,omitzero"`
 }
 
-// NotesOf returns the table.column.types declarations that are not in effect, and the number of offsets that the topic had already deleted
-// when the table was created. A waiting declaration takes effect only with a rewrite, and an unmatched declaration names a field that has
-// no column. metadata is what the catalog serves for the table, and config is the table's config.
+// NotesOf returns the Notes of a table. metadata is what the catalog serves for the table, and config is the table's config.
 func NotesOf(metadata []byte, config map[string]string) (notes Notes, _ error) {
 	var served struct {
 		Properties map[string]string `json:"properties"`
@@ -79,5 +79,8 @@ func NotesOf(metadata []byte, config map[string]string) (notes Notes, _ error) {
 		notes.UnmatchedTypes = append(notes.UnmatchedTypes, d.String())
 	}
 	notes.SkippedOffsets, _ = strconv.ParseInt(served.Properties[iceberg.SkippedProperty], 10, 64) // an absent property means 0
-	return notes, nil
+	if text := served.Properties[iceberg.WideningProperty]; text != "" {
+		err = json.Unmarshal([]byte(text), &notes.Widening)
+	}
+	return notes, err
 }

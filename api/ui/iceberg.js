@@ -1,6 +1,6 @@
 // @ts-check
 // The Iceberg table of a topic.
-/** @import {IcebergColumn, IcebergField, IcebergTable, TableGlue, TablePartition, TableRows} from './types.js' */
+/** @import {IcebergColumn, IcebergField, IcebergMetadata, IcebergTable, TableGlue, TablePartition, TableRows} from './types.js' */
 /** @import {Child} from './dom.js' */
 import { ask, read, request } from './api.js';
 import { h, set } from './dom.js';
@@ -33,19 +33,20 @@ const flatten = (fields, prefix = '') => fields.flatMap(({ name, type, doc }) =>
 
 /**
  * Loads the table as an engine does. That reads from the bucket, so it is repeated only after a commit.
- * @param {Feed<IcebergTable>} described @returns {Feed<IcebergColumn[]>}
+ * @param {Feed<IcebergTable>} described @returns {Feed<IcebergMetadata>}
  */
 export function columnsFeed(described) {
-  let loaded = { metadata: '', columns: /** @type {IcebergColumn[]} */ ([]) };
+  let loaded = { metadata: '', shown: /** @type {IcebergMetadata} */ ({ columns: [] }) };
   return new Feed(async () => {
     const t = described.value;
     if (t?.metadata && t.metadata !== loaded.metadata) {
       const { metadata } = JSON.parse((await request('GET', `iceberg/v1/namespaces/kafka/tables/${t.name}`)).text);
       const schema = metadata.schemas.find((/** @type {any} */ s) => s['schema-id'] === metadata['current-schema-id']);
-      loaded = { metadata: t.metadata, columns: flatten(schema.fields) };
+      const widening = metadata.properties['cpnode.widening'];
+      loaded = { metadata: t.metadata, shown: { columns: flatten(schema.fields), widening: widening && JSON.parse(widening) } };
     }
-    return loaded.columns;
-  }, columns => (columns.length > 0 ? 10_000 : 500));
+    return loaded.shown;
+  }, shown => (shown.columns.length > 0 ? 10_000 : 500));
 }
 
 /**
@@ -159,8 +160,13 @@ const describe = (t, now) => [
   gaps(t.partitions),
 ];
 
-/** @param {IcebergColumn[]} columns */
-const columnTable = columns => (columns.length === 0 ? empty('Loading…') : table(columns, [
+/** @param {IcebergMetadata['widening']} widening */
+const wideningCaveat = widening => widening && h('p.caveat', h('b', 'Widening: '),
+  Object.entries(widening.types).map(([field, type]) => [h('code', field), ` becomes ${type}. `]),
+  `${exact(widening.done)} of ${count(widening.files, 'file')} done. New rows wait, and queries see the old columns.`);
+
+/** @param {IcebergMetadata} metadata */
+const columnTable = ({ columns }) => (columns.length === 0 ? empty('Loading…') : table(columns, [
   ['Column', c => h('code', c.name), 'breaks'], ['Type', c => c.type, 'breaks'], ['Note', c => c.doc || dash, 'wide.breaks'],
 ]));
 
@@ -185,19 +191,19 @@ function formatHint(t, columns = []) {
 }
 
 /**
- * @param {Feed<IcebergTable>} feed @param {Feed<IcebergColumn[]>} columns @param {Feed<TableRows | undefined>} rows
+ * @param {Feed<IcebergTable>} feed @param {Feed<IcebergMetadata>} columns @param {Feed<TableRows | undefined>} rows
  * @param {string} topic @param {number} now by the cluster's clock @param {boolean} [mayRead] undefined until it is known
  */
 export function tableTab(feed, columns, rows, topic, now, mayRead) {
   const grant = `--allow read --topic ${topic}`;
   /** @param {IcebergTable} t */
   const contents = t => (mayRead === false ? denied(new Error('The rows and columns need the permission read'), grant) : [
-    section('First rows', 'Up to 20, in no particular order', from(rows, rowTable, grant), formatHint(t, columns.value)),
+    section('First rows', 'Up to 20, in no particular order', from(rows, rowTable, grant), formatHint(t, columns.value?.columns)),
     section('Columns', false, from(columns, columnTable, grant)),
     engines(t),
   ]);
   if (feed.error?.status === 403) return denied(feed.error, `--allow describe --topic ${topic}`);
   return from(feed, t => (hasTable(feed)
-    ? [describe(t, now), t.version > 0 && contents(t)]
+    ? [wideningCaveat(columns.value?.widening), describe(t, now), t.version > 0 && contents(t)]
     : empty(prose('This topic has no table. `table.enable=true` creates one. For plain JSON, also set `table.format=json`.'))));
 }

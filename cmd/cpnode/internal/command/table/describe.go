@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"time"
 
@@ -118,6 +120,7 @@ func printTable(p *output.Printer, t *describedTable) {
 	if t.State != ops.TableDetached { // what it lacked of its topic is no longer known
 		p.Linef("lag       %s", describeBacklog(tables.BacklogOf(&t.DescribeTableResponse)))
 	}
+	printWidening(p, t)
 	switch {
 	case t.Version > 0:
 		p.Linef("commit    %s, by %s", output.Time(t.CommittedAt), t.Writer)
@@ -148,6 +151,17 @@ func printTable(p *output.Printer, t *describedTable) {
 			p.Row(c.Name, c.Type, cmp.Or(c.Doc, "-"))
 		}
 		p.Table("COLUMN", "TYPE", "NOTE")
+	}
+}
+
+func printWidening(p *output.Printer, t *describedTable) {
+	w := t.Widening
+	if w == nil {
+		return
+	}
+	p.Linef("widening  %d of %s done; new rows wait, and queries see the old columns", w.Done, output.Counted(w.Files, "file"))
+	for _, field := range slices.Sorted(maps.Keys(w.Types)) {
+		p.Linef("widening  %q becomes %s", field, w.Types[field])
 	}
 }
 
@@ -205,8 +219,8 @@ func describeBacklog(b tables.Backlog) string {
 	if b.Records == 0 {
 		return "none"
 	}
-	return fmt.Sprintf("%s, of which the oldest has waited %s", output.Counted(b.Records, "offset"),
-		output.Duration(int64(b.Age(time.Now()).Seconds())))
+	return fmt.Sprintf("%s, of which the oldest has waited %s; about %s in the topic", output.Counted(b.Records, "offset"),
+		output.Duration(int64(b.Age(time.Now()).Seconds())), output.Size(b.Bytes))
 }
 
 func printGaps(p *output.Printer, partitions []ops.TablePartition) {

@@ -46,7 +46,7 @@ func (f *follower) holdsRows(v *view) bool {
 // instead the plan for a widening. If no committed file needs a rewrite, the round is simply repeated with the joined columns.
 func (f *follower) runWithoutSplits(ctx context.Context, job *convert.Job) (*convert.Result, *wideningPlan, error) {
 	for range maxAttempts {
-		result, err := convert.Run(ctx, job)
+		result, err := runUnderFittingRules(ctx, job)
 		if err != nil {
 			return nil, nil, err
 		}
@@ -67,12 +67,27 @@ func (f *follower) runWithoutSplits(ctx context.Context, job *convert.Job) (*con
 		}
 		if slices.ContainsFunc(joins, f.needsRewrite) {
 			joins = slices.DeleteFunc(joins, func(j *columns.Join) bool { return !f.needsRewrite(j) })
-			return nil, &wideningPlan{job.Table, f.newWidening(job.Table, joins)}, nil
+			widening, err := f.newWidening(ctx, job.Table, joins)
+			return nil, &wideningPlan{job.Table, widening}, err
 		}
 		job.Schema = schema.Joined(joins)
 		job.Origin = iceberg.NewOrigin(job.Origin.Version, f.now(), f.ClusterID())
 	}
 	return nil, nil, errors.New("no column types were found that hold the new records: declare the types of the changing fields")
+}
+
+// runUnderFittingRules runs a round. A legacy table keeps the rules of release 0.5.0 until they would give a field a second column. From
+// feature level 13, such a round is repeated under the current rules, which job.Schema then has.
+func runUnderFittingRules(ctx context.Context, job *convert.Job) (*convert.Result, error) {
+	result, err := convert.Run(ctx, job)
+	if err != nil || !job.Schema.IsLegacy() || !job.Schema.OneColumnPerField || !result.Schema.HasSecondColumnSince(job.Schema) {
+		return result, err
+	}
+	if job.Schema, err = convert.WithoutLegacyRules(ctx, job); err != nil {
+		return nil, err
+	}
+	job.Origin = iceberg.NewOrigin(job.Origin.Version, job.Origin.Time, job.Origin.ClusterID)
+	return convert.Run(ctx, job)
 }
 
 func (f *follower) needsRewrite(j *columns.Join) bool { return j.NeedsRewrite(f.table.Schema()) }

@@ -22,10 +22,12 @@ import (
 var errWideningUnfinished = errors.New("the table has more files than its totals report")
 
 // newWidening returns the initial state of a widening of the loaded table.
-func (f *follower) newWidening(t *ops.DescribeTableResponse, joins []*columns.Join) *iceberg.Widening {
-	return &iceberg.Widening{
-		Schema: f.conversion(t).Schema.BeginWidening(joins), Below: f.table.Current().SequenceNumber + 1, Files: t.Totals.Files,
+func (f *follower) newWidening(ctx context.Context, t *ops.DescribeTableResponse, joins []*columns.Join) (*iceberg.Widening, error) {
+	schema, err := convert.WithoutLegacyRules(ctx, f.conversion(t))
+	if err != nil {
+		return nil, err
 	}
+	return &iceberg.Widening{Schema: schema.BeginWidening(joins), Below: f.table.Current().SequenceNumber + 1, Files: t.Totals.Files}, nil
 }
 
 // widen runs the next pass of the running widening.
@@ -118,7 +120,10 @@ func (f *follower) joinStored(ctx context.Context, t *ops.DescribeTableResponse)
 		tasks.CheckedID = job.Schema.LastColumnID
 		return f.commitTasks(ctx, t, &tasks)
 	}
-	widening := f.newWidening(t, joins)
+	widening, err := f.newWidening(ctx, t, joins)
+	if err != nil {
+		return err
+	}
 	widening.JoinsStored = true
 	widening.CheckedID = job.Schema.LastColumnID
 	return f.widenFrom(ctx, t, widening)

@@ -38,6 +38,10 @@ func (c *Column) CastFrom(field string, t *datum.Type) Cast {
 		return toDouble(field, t)
 	case c.Kind == datum.Decimal && isExactNumber:
 		return c.toDecimal(field, t)
+	case c.Kind == datum.Decimal && (t.Kind == datum.Float || t.Kind == datum.Double): // only a finalType takes such values
+		return declared.Cast(field, t, c.Type())
+	case c.Kind == datum.Binary && t.Kind == datum.String:
+		return nil
 	case t.Kind == datum.Date && isTimestamp:
 		return func(_ *datum.Arena, v *datum.Value) datum.Value { return datum.Integer(v.Int * datum.MicrosPerDay) }
 	}

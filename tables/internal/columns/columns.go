@@ -55,6 +55,9 @@ type Schema struct {
 	// IsRevised marks a table created or rewritten at feature level 11 or later. Such a table automatically joins a field's integer column
 	// with its double column. The table also keeps 20 digits before the point of a decimal whose precision exceeds Iceberg's limit.
 	IsRevised bool
+	// IgnoresConnect marks a former legacy table that has adopted the current rules for a widening. Only a rewrite gives its columns Kafka
+	// Connect's types.
+	IgnoresConnect bool
 	// KeyTopic is the topic's name at the time the table was created. KeyTopic is set only for a table created at feature level 12 or
 	// later. Such a table does not decode a key with a schema that is registered only for other topics.
 	KeyTopic string

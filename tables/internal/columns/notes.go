@@ -40,11 +40,13 @@ type Notes struct {
 	IsRevised  bool         `json:"revised,omitempty"`
 	KeyTopic   string       `json:"key-topic,omitempty"`
 	ByColumn   map[int]Note `json:"columns,omitempty"`
+
+	IgnoresConnect bool `json:"ignores-connect,omitempty"`
 }
 
 // Notes returns the properties that MarshalJSON omits.
 func (s *Schema) Notes() Notes {
-	notes := Notes{s.Generation, s.IsKeyed, s.IsRevised, s.KeyTopic, map[int]Note{}}
+	notes := Notes{s.Generation, s.IsKeyed, s.IsRevised, s.KeyTopic, map[int]Note{}, s.IgnoresConnect}
 	s.Root.each(func(c *Column) {
 		if !reflect.ValueOf(c.Note).IsZero() {
 			notes.ByColumn[c.ID] = c.Note
@@ -59,6 +61,7 @@ func (s *Schema) SetNotes(notes Notes) {
 	s.IsKeyed = notes.IsKeyed
 	s.IsRevised = notes.IsRevised
 	s.KeyTopic = notes.KeyTopic
+	s.IgnoresConnect = notes.IgnoresConnect
 	s.Root.each(func(c *Column) { c.Note = notes.ByColumn[c.ID] })
 }
 

@@ -1,6 +1,7 @@
 package columns
 
 import (
+	"cmp"
 	"math"
 	"slices"
 
@@ -14,9 +15,9 @@ import (
 // store the field in both the old column and the joiner. Once all files have the joiner, the joiner takes over the position and the name of
 // the old columns. Queries therefore return the same results as before from every intermediate version of the table.
 
-// Modernize converts a legacy schema to the current rules, and adds columns for the given key and value types. The types reveal which
-// legacy columns belong to the same field, and which columns hold Kafka Connect's types.
-func (s *Schema) Modernize(keys, values []*datum.Type) *Schema {
+// WithoutLegacyRules converts a legacy schema to the current rules, except that the table still ignores Kafka Connect's types. No column
+// changes its type. values holds the types of the topic's values.
+func (s *Schema) WithoutLegacyRules(values []*datum.Type) *Schema {
 	if !s.IsLegacy() {
 		return s
 	}
@@ -27,10 +28,25 @@ func (s *Schema) Modernize(keys, values []*datum.Type) *Schema {
 			c.Plain = true
 		}
 	}
-	// The existing columns were created without regard to Kafka Connect's types.
-	e.Root.each(func(c *Column) { c.Semantic = untyped })
 	e.Generation = 1
+	e.IgnoresConnect = true
 	e.merge(e.Root, e.RowType(nil, nil))
+	return &e.Schema
+}
+
+// KnowsConnect reports whether the table's columns have the logical types of Kafka Connect and Debezium.
+func (s *Schema) KnowsConnect() bool { return !s.IsLegacy() && !s.IgnoresConnect }
+
+// Modernize converts a schema from release 0.5.0 to all current rules, and adds columns for the given key and value types. The types reveal
+// which columns belong to the same field, and which columns hold Kafka Connect's types.
+func (s *Schema) Modernize(keys, values []*datum.Type) *Schema {
+	if s.KnowsConnect() {
+		return s
+	}
+	e := s.WithoutLegacyRules(values).evolution()
+	e.IgnoresConnect = false
+	// The existing columns were created without regard to Kafka Connect's types.
+	e.Root.each(func(c *Column) { c.Semantic = cmp.Or(c.Semantic, untyped) })
 	for _, t := range keys {
 		e.merge(e.Root, e.RowType(t, nil))
 	}
@@ -217,11 +233,7 @@ func (c *Column) inherit(replaced *Column) {
 // schema, which can still read the earlier files, unless a rewrite has begun or ended since s, or a widening has ended. The result is then
 // a copy of s whose ids continue after the current schema's ids, so that no schema id or column id is assigned twice.
 func (s *Schema) Continuing(current *Schema) *Schema {
-	remaining := map[int]bool{}
-	current.Root.each(func(c *Column) { remaining[c.ID] = true })
-	// The Generation of a legacy table does not show a widening.
-	hasLostColumns := slices.ContainsFunc(s.Root.Leaves(), func(c *Column) bool { return !remaining[c.ID] })
-	if s.Generation == current.Generation && !hasLostColumns {
+	if s.Generation == current.Generation {
 		return current
 	}
 	return s.After(current) // the files from the time of s do not have the columns of a later rewrite

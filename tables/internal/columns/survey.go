@@ -126,7 +126,7 @@ func (c *check) run(v *datum.Value) (found findings) {
 	if c.cast != nil {
 		var a datum.Arena
 		c.cast(&a, v)
-		found.isInexact = a.Loss != ""
+		found.isInexact = len(a.Losses) > 0
 	}
 	if c.from.Kind != datum.Binary {
 		whole, _, _ := strings.Cut(strings.TrimLeft(datum.TextOf(c.from, v), "-0"), ".")

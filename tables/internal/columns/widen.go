@@ -62,6 +62,17 @@ func (s *Schema) JoinsSince(earlier *Schema) []*Join {
 	})
 }
 
+// HasSecondColumnSince reports whether a field has gained a column for another type or spelling since an earlier schema of the table.
+func (s *Schema) HasSecondColumnSince(earlier *Schema) (found bool) {
+	isNew := func(c *Column) bool { return c.ID > earlier.LastColumnID }
+	s.Root.each(func(parent *Column) {
+		for _, group := range parent.fieldsWithSpellings(func(string) bool { return false }) {
+			found = found || slices.ContainsFunc(group[1:], isNew)
+		}
+	})
+	return found
+}
+
 // isFractionalForm reports whether two types differ only in that whole has integers where fractional has doubles. JavaScript writes 2.0
 // as 2, so a field of plain JSON often gets an integer column before the first fractional value arrives.
 func isFractionalForm(whole, fractional *datum.Type) bool {
@@ -133,7 +144,7 @@ func (j *Join) isPromotion() bool {
 // Joined returns the schema with one column for each of the joins, none of which may need a rewrite. No rewrite may be running.
 func (s *Schema) Joined(joins []*Join) *Schema {
 	promotions := slices.DeleteFunc(slices.Clone(joins), func(j *Join) bool { return !j.isPromotion() })
-	joined := s.BeginWidening(slices.DeleteFunc(slices.Clone(joins), (*Join).isPromotion)).EndWidening()
+	joined := s.BeginWidening(slices.DeleteFunc(slices.Clone(joins), (*Join).isPromotion)).EndRewrite()
 	joined.eachJoin(promotions, func(parent *Column, j *Join, members []*Column) {
 		leaf, wider := members[0].innermost(), innermostOf(j.Type)
 		leaf.Kind = wider.Kind
@@ -165,33 +176,14 @@ func (s *Schema) eachJoin(joins []*Join, visit func(parent *Column, j *Join, mem
 }
 
 // BeginWidening returns the schema of the files that a widening writes, which has both the old columns and their joiners.
+// EndRewrite returns the schema that follows. s must not be a legacy schema, because the new columns must convert the earlier types.
 func (s *Schema) BeginWidening(joins []*Join) *Schema {
 	e := s.evolution()
 	e.columnsLeft = math.MaxInt // no limit, because the table has no more columns than before when the widening ends
 	e.eachJoin(joins, func(parent *Column, j *Join, members []*Column) {
-		joiner := e.newJoiner(parent, members, j.Type, members[0].AnySpelling)
-		if innermostOf(j.Type).Semantic == finalType { // create sets no Semantic in a legacy table
-			joiner.innermost().Semantic = finalType
-		}
-		parent.Children = append(parent.Children, joiner)
+		parent.Children = append(parent.Children, e.newJoiner(parent, members, j.Type, members[0].AnySpelling))
 	})
 	return &e.Schema
-}
-
-// EndWidening returns the schema in which the joiners have replaced the old columns. A legacy table stays a legacy table.
-func (s *Schema) EndWidening() *Schema {
-	ended := s.EndRewrite()
-	if s.IsLegacy() {
-		ended.Generation = 0
-	}
-	// Spellings match without being recorded. A recorded spelling would take precedence over the column's own name in a record with both.
-	ended.Root.each(func(c *Column) {
-		if len(c.Joins) > 1 && !c.AnySpelling && s.OneColumnPerField {
-			isSpelling := func(name string) bool { return declared.SpellingKey(name) == declared.SpellingKey(c.Source) }
-			c.Also = slices.DeleteFunc(slices.Clone(c.Also), isSpelling)
-		}
-	})
-	return ended
 }
 
 // After returns a copy of the schema whose id follows the id of another schema of the table, and that reserves the column ids of both.

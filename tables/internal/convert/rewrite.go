@@ -33,7 +33,7 @@ func BeginRewrite(ctx context.Context, job *Job) (*columns.Schema, error) {
 	}
 	plan.Empty = search.Dropped()
 	// The registry's schemas reveal which legacy columns belong to the same field, and which hold Kafka Connect's types.
-	if schema.IsLegacy() {
+	if !schema.KnowsConnect() {
 		d := newDecoders(job)
 		d.knowsConnect = true
 		d.rules.CapsScale = true

@@ -98,7 +98,7 @@ func newLookups(registry *Registry, table *columns.Schema) lookups {
 	return lookups{
 		registry: registry, schemas: map[schemaKey]lookup{}, readers: map[readerKey]datum.Reader{},
 		foreign:      map[schemaUse][]string{},
-		knowsConnect: !table.IsLegacy(), rules: connect.Rules{CapsScale: table.IsRevised},
+		knowsConnect: table.KnowsConnect(), rules: connect.Rules{CapsScale: table.IsRevised},
 	}
 }
 

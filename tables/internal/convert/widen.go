@@ -11,6 +11,17 @@ import (
 	"github.com/cpnode/cpnode/tables/internal/iceberg"
 )
 
+// WithoutLegacyRules returns the job's schema under the current rules, which a widening needs. The result is job.Schema unless the table is
+// a legacy table. The registry's schemas reveal whether a legacy column named value holds a field or whole records.
+func WithoutLegacyRules(ctx context.Context, job *Job) (*columns.Schema, error) {
+	if !job.Schema.IsLegacy() {
+		return job.Schema, nil
+	}
+	d := newDecoders(job)
+	values, err := d.typesOf(ctx, d.valueSubject)
+	return job.Schema.WithoutLegacyRules(values), err
+}
+
 // Survey checks the values in the joins' columns against the joins' types (see columns.Survey). Survey reads the given new files, and also
 // the files of the job's table if the committed schema has any of the columns. schema is the schema that the joins come from.
 func Survey(ctx context.Context, job *Job, schema *columns.Schema, joins []*columns.Join, added []iceberg.Entry) error {
@@ -112,7 +123,7 @@ func Widen(ctx context.Context, job *Job, entries []iceberg.Entry, areLast bool)
 	}
 	schema := job.Schema
 	if areLast {
-		schema = schema.EndWidening()
+		schema = schema.EndRewrite()
 	}
 	w := &rewriter{Job: job}
 	return w.replaceAll(ctx, files, schema, areLast)

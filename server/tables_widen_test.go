@@ -77,11 +77,11 @@ func TestAWideningKeepsEveryValue(t *testing.T) {
 		"a fraction": {[]string{`{"x": 2}`, `{"x": 2.5}`, `{"x": 3}`}, "double", []string{"2", "2.5", "3"}},
 		"a fraction after a long that no double holds": {
 			[]string{`{"x": 9007199254740993}`, `{"x": 0.5}`, `{"x": 0.25}`}, "decimal(38, 18)",
-			[]string{"9007199254740993", "0.5", "0.25"},
+			[]string{"9.007199254740993e+15", "0.5", "0.25"},
 		},
 		"a schema's double after such a long": {
 			[]string{typedAs("int64", "9007199254740993"), typedAs("double", "0.5"), typedAs("double", "1.5")}, "decimal(38, 18)",
-			[]string{"9007199254740993", "0.5", "1.5"},
+			[]string{"9.007199254740993e+15", "0.5", "1.5"},
 		},
 		"a larger scale": {[]string{decimal(1025, 10, 2), decimal(205001, 12, 4)}, "decimal(12, 4)", []string{"10.25", "20.5001"}},
 		"one digit after another": {

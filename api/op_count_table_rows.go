@@ -30,7 +30,7 @@ type CountTableRowsRequest struct {
 	Digests ops.Bytes     `json:"digests" doc:"As in erase-table-rows."`
 	After   string        `json:"after" default:"" maxlen:"512" doc:"The next value of the previous response; empty = from the start."`
 
-	OtherSpellings bool `json:"other_spellings,omitzero" default:"false" doc:"Search only the other spellings of the columns, and return them."`
+	OtherSpellings bool `json:"other_spellings,omitzero" default:"false" doc:"Finds nothing, because an erasure covers all spellings."`
 }
 
 // CountTableRowsResponse is the count of a part of the table.

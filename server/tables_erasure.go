@@ -36,12 +36,11 @@ type tableReader struct {
 func (t *tableReader) count(
 	ctx context.Context, table *ops.TableInfo, r *api.CountTableRowsRequest,
 ) (response *api.CountTableRowsResponse, _ error) {
+	if r.OtherSpellings { // the command of release 0.8.0 asks for the spellings that an erasure would not cover, and there are none
+		return &api.CountTableRowsResponse{Columns: []string{}}, nil
+	}
 	err := t.run(ctx, func() error {
-		countRows := t.store.CountRows
-		if r.OtherSpellings {
-			countRows = t.store.CountOtherSpellings
-		}
-		count, err := countRows(ctx, table, r.Erasure(), r.After)
+		count, err := t.store.CountRows(ctx, table, r.Erasure(), r.After)
 		if err != nil {
 			return err
 		}

@@ -88,36 +88,27 @@ func (s Store) CountRows(ctx context.Context, t *ops.TableInfo, r *ops.EraseTabl
 	}
 	next, err := c.count(ctx)
 	return &RowCount{
-		Columns: paths, Rows: c.Rows, Unsearched: c.Unsearched, ByDigest: c.InOrder(r.Digests), HistoryThrough: c.historyThrough,
-		NamedColumns: c.search.NamedColumns(), Next: next,
+		Columns: withOtherSpellings(c.table, paths), Rows: c.Rows, Unsearched: c.Unsearched, ByDigest: c.InOrder(r.Digests),
+		HistoryThrough: c.historyThrough, NamedColumns: c.search.NamedColumns(), Next: next,
 	}, err
 }
 
-// CountOtherSpellings counts the rows that hold a value to erase under another spelling of the request's columns, such as User_ID for
-// user_id. Spellings differ only in case or word separators. The count warns the user about rows that the erasure would miss.
-//
-// A call stops after a few seconds. after is empty at first, and then the previous result's Next, until Next is empty. r.Digests holds the
-// hashes of the values to erase, and the result's ByDigest has a row count for each hash. Columns lists the paths of the other spellings.
-// HistoryThrough is the time of the last snapshot that erasing these rows would expire, in Unix ms, or 0.
-func (s Store) CountOtherSpellings(ctx context.Context, t *ops.TableInfo, r *ops.EraseTableRowsRequest, after string) (*RowCount, error) {
-	c, err := s.newCounter(ctx, t, after)
-	if err != nil {
-		return nil, err
+// withOtherSpellings adds the columns of other spellings to an erasure's paths, as far as a request has capacity. A broker of release
+// 0.8.0 may run the erasure, and searches only the columns that the request lists.
+func withOtherSpellings(table *iceberg.Table, paths []string) []string {
+	const maxPaths = 8
+	for _, path := range slices.Clone(paths) {
+		for _, other := range table.Schema().OtherSpellings(path) {
+			if len(paths) < maxPaths && !slices.Contains(paths, other) {
+				paths = append(paths, other)
+			}
+		}
 	}
-	c.search = erase.NewSpellingSearch(t.TableID, c.table.Schema(), &ops.TableErasure{Columns: r.Columns, Digests: r.Digests})
-	var next string
-	// A field without a column is stored in _kafka.other_fields. Such fields can exist if rows were missed, or at the column limit.
-	mayHaveOtherFields := c.table.Missed.Written.Rows > 0 || c.table.Schema().IsFull()
-	if c.search.HasOtherColumns() || mayHaveOtherFields {
-		next, err = c.count(ctx)
-	}
-	return &RowCount{
-		Columns: c.search.OtherSpellings(), Rows: c.Rows, ByDigest: c.InOrder(r.Digests), HistoryThrough: c.historyThrough, Next: next,
-	}, err
+	return paths
 }
 
-// newCounter loads the table version that the paging cursor (after) refers to, and returns a counter for one page of CountRows or
-// CountOtherSpellings. The caller must set the counter's search.
+// newCounter loads the table version that the paging cursor (after) refers to, and returns a counter for one page of CountRows.
+// The caller must set the counter's search.
 func (s Store) newCounter(ctx context.Context, t *ops.TableInfo, after string) (*counter, error) {
 	at, err := parseCountCursor(after, t.Metadata)
 	if err != nil {
@@ -141,9 +132,11 @@ func lastingPath(table *iceberg.Table, path string) (string, error) {
 		return table.Schema().LastingSpelling(lasting), nil
 	}
 	hasNoColumn := func(f missed.Field) bool {
-		return f.Cause == missed.NoColumn || (f.Cause == missed.Inexact && strings.HasSuffix("."+path, "."+f.Name))
+		isInStrayValue := f.Cause == missed.WrongType && strings.HasPrefix(path, f.Name+".")
+		return f.Cause == missed.NoColumn || isInStrayValue || (f.Cause == missed.Inexact && strings.HasSuffix("."+path, "."+f.Name))
 	}
-	if table.Schema().IsFull() || slices.ContainsFunc(table.Missed.Written.Fields, hasNoColumn) {
+	hasOtherForm := len(table.Schema().FindSpellings(path)) > 0
+	if hasOtherForm || table.Schema().IsFull() || slices.ContainsFunc(table.Missed.Written.Fields, hasNoColumn) {
 		return path, nil
 	}
 	// If a prefix of the path is a text column, the user probably means a member of the JSON in that column.

@@ -29,7 +29,7 @@ func TestDeclaringTypes(t *testing.T) {
 	})
 }
 
-func TestAnErasureNamesTheOtherSpellingsThatHaveItsValues(t *testing.T) {
+func TestAnErasureCoversAllSpellings(t *testing.T) {
 	t.Parallel()
 	s, at := startErasingNode(t, tableNodeConfig(t, t.TempDir()))
 	const records = `{"to": {"email": "ada"}}
@@ -45,9 +45,8 @@ func TestAnErasureNamesTheOtherSpellingsThatHaveItsValues(t *testing.T) {
 	const erase = "table erase orders --yes --column to.email --value "
 	runSteps(t, []step{
 		{exitOK, "", erase + "bob" + at, "erased 1 row"},
-		{exitOK, "", erase + "ada --dry-run" + at, "another spelling: To.EMAIL, to.Email; --all-spellings"},
-		{exitFailed, "", erase + "ada" + at, "(?s)the erasure is incomplete: .*To.EMAIL, to.Email.*erased 1 row"},
-		{exitOK, "", erase + "ada --all-spellings" + at, "erased 2 rows"},
+		{exitOK, "", erase + "ada --dry-run --all-spellings" + at, "3 rows"},
+		{exitOK, "", erase + "ada" + at, "erased 3 rows"},
 	})
 }
 

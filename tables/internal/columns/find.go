@@ -12,7 +12,7 @@ import (
 func (s *Schema) Find(path string) []*Column { return s.find(path, (*Column).fieldNamed) }
 
 // FindNamesakes is like Find, but also returns the columns of other fields that once had the names on the path. Such columns exist after a
-// field was renamed and its name was reused. An erasure by column searches all these columns.
+// field was renamed and its name was reused.
 func (s *Schema) FindNamesakes(path string) []*Column {
 	return s.find(path, func(parent *Column, name string) []*Column {
 		found := slices.Clip(parent.fieldNamed(name))
@@ -79,7 +79,7 @@ func (c *Column) IsText() bool { return c.Kind == datum.String || c.Kind == datu
 
 // TextColumns returns the string columns of the field at a path, including strings within lists and maps.
 func (s *Schema) TextColumns(path string) (found []*Column) {
-	for _, c := range s.FindNamesakes(path) {
+	for _, c := range s.FindSpellings(path) {
 		if c.innermost().IsText() {
 			found = append(found, c.innermost())
 		}

@@ -8,7 +8,7 @@ import (
 	"github.com/cpnode/cpnode/tables/internal/declared"
 )
 
-// The fields amount and Amount get the columns amount and Amount_2. SQL is case-insensitive, so a query of either name reads only the first
+// Below feature level 13, the fields amount and Amount get the columns amount and Amount_2. SQL is case-insensitive, so a query of either name reads only the first
 // column. The two spellings are probably one field, unless some record has both.
 
 // Respelled finds the children whose field names differ from an earlier field only in spelling. The result maps the id of each such child
@@ -90,44 +90,6 @@ func appendSeparate(paths []string, prefix string, t *datum.Type) []string {
 		}
 	}
 	return paths
-}
-
-// OtherSpellings returns the paths of the columns that match a path only if differences in spelling are ignored. For example, the result
-// for email is Email_2, the column of the field Email. An erasure by email does not search that column, so the user must be warned.
-func (s *Schema) OtherSpellings(path string) (others []string) {
-	named := s.FindNamesakes(path)
-	keys := s.SpellingKeys(path)
-	var visit func(parent *Column, prefix string, keys []string)
-	visit = func(parent *Column, prefix string, keys []string) {
-		for _, group := range parent.innermost().fields() {
-			if declared.SpellingKey(group[0].Source) != keys[0] {
-				continue
-			}
-			own := prefix + group[0].Name
-			if len(keys) == 1 && !slices.Contains(named, group[0]) {
-				others = append(others, own)
-			}
-			for i := 0; i < len(group) && len(keys) > 1; i++ {
-				visit(group[i], own+".", keys[1:])
-			}
-		}
-	}
-	visit(s.Root, "", keys)
-	return slices.Compact(others)
-}
-
-// SpellingKeys returns the declared.SpellingKey of each field on a path. The path may name a column by the column's name, such as Email_2,
-// instead of the field's name.
-func (s *Schema) SpellingKeys(path string) []string {
-	names := strings.Split(path, ".")
-	keys := make([]string, len(names))
-	for i, name := range names {
-		if found := s.Find(strings.Join(names[:i+1], ".")); len(found) > 0 {
-			name = found[0].Source
-		}
-		keys[i] = declared.SpellingKey(name)
-	}
-	return keys
 }
 
 // LastingSpelling returns the path with field names in place of the column names of later spellings, such as Email for the column Email_2.

@@ -1,7 +1,7 @@
 // Package erase finds and removes the rows of an erasure. An erasure is a request, such as a GDPR request, to remove the rows with certain
 // keys or column values from a table and from the table's earlier snapshots, the history. The package only sees digests of the keys and
 // values, which are called wanted. An erasure's ends are the end offsets of the partitions when the erasure was requested; later rows are
-// not erased. Spellings are field names that differ only in case or separators, such as email and Email. An upsert table (IsKeyed) keeps
+// not erased. Spellings are field names that differ only in case or separators, such as email and Email, and an erasure covers all of them. An upsert table (IsKeyed) keeps
 // the latest row for each key, and marks the earlier versions as deleted. A path is a dotted field name, such as after.email.
 // _kafka.other_fields holds, as JSON, the values without a column, and _kafka.value holds an undecoded record value.
 package erase
@@ -68,8 +68,6 @@ type Search struct {
 	countsKeys bool // count the keys that refer to a schema but are not decoded
 	// emptied is nil unless the search records the columns in which the matching rows have values.
 	emptied *emptied
-	// spellings is nil unless the search is for other spellings of the columns.
-	spellings *spellings
 }
 
 // NewSearch returns a search for the given erasures, which must be ordered oldest first. The schema need not have the erasures' columns.
@@ -89,7 +87,7 @@ func NewSearch(table store.TableID, schema *columns.Schema, erasures []ops.Table
 			s.want(append(schema.Find("_kafka.decoded_key"), kafka[columns.Key]), &e)
 		}
 		for _, path := range e.Columns {
-			for _, c := range schema.FindNamesakes(path) {
+			for _, c := range schema.FindSpellings(path) {
 				s.want(c.Leaves(), &e)
 			}
 			s.byPath[path] = withDigests(s.byPath[path], &e)
@@ -187,7 +185,7 @@ func (s *Search) find(ctx context.Context, folder *iceberg.Folder, e *iceberg.En
 // An undecoded row may contain a wanted value anywhere in its bytes. While queries return such a row, the erasure only reports the row to
 // the user. Once the row is gone, the user can no longer identify it, so it counts as a match.
 func (s *Search) isErased(seen *rowResult, isGone bool) bool {
-	mayHideValue := s.isByColumn() && s.spellings == nil && seen.isUnsearched()
+	mayHideValue := s.isByColumn() && seen.isUnsearched()
 	return len(seen.matches) > 0 || (isGone && mayHideValue)
 }
 
@@ -251,14 +249,9 @@ func (s *Search) searchValues(t *datum.Type, v *datum.Value, seen *rowResult) {
 	}
 }
 
-// byNames returns a visitor for JSON text. The visitor searches the values at the requested paths, or under other spellings of the paths if
-// s.spellings is set.
+// byNames returns a visitor for JSON text. The visitor searches the values at the requested paths.
 func (s *Search) byNames(seen *rowResult) visitor {
 	return func(names []string, value jsontext.Value) {
-		if s.spellings != nil {
-			s.searchSpellings(names, value, seen)
-			return
-		}
 		for path, digests := range s.byPath {
 			if s.paths[path].leadsTo(names) {
 				seen.hasValue = true

@@ -9,6 +9,7 @@ import (
 
 	"github.com/cpnode/cpnode/internal/kafka/schemaframe"
 	"github.com/cpnode/cpnode/tables/internal/columns"
+	"github.com/cpnode/cpnode/tables/internal/declared"
 	"github.com/cpnode/cpnode/tables/internal/missed"
 )
 
@@ -63,32 +64,41 @@ func jsonOf(value []byte) []byte {
 	return value
 }
 
-// fieldPath holds all names of each field on a path: first the requested name, and then the names recorded in the field's columns.
-type fieldPath [][]string
+// fieldPath is a requested path.
+type fieldPath struct {
+	// names holds all names of each field on the path: first the requested name, and then the names recorded in the field's columns.
+	names [][]string
+	// source is the path with the names of fields in place of the names of columns.
+	source string
+}
 
 // newFieldPath returns all names of each field on a dotted path, including the names that a renamed field has had.
 func newFieldPath(schema *columns.Schema, path string) fieldPath {
 	given := strings.Split(path, ".")
-	fields := make(fieldPath, len(given))
+	fields := make([][]string, len(given))
 	for i, name := range given {
 		fields[i] = []string{name}
 		for _, c := range schema.FindNamesakes(strings.Join(given[:i+1], ".")) {
 			fields[i] = append(append(fields[i], c.Source), c.Also...)
 		}
 	}
-	return fields
+	return fieldPath{fields, schema.SourcePath(path)}
 }
 
 // leadsTo reports whether the path refers to the value with the given names, or to an object that encloses the value.
 func (p fieldPath) leadsTo(names []string) bool {
-	if len(names) < len(p) {
-		return false
+	// The requested name may be the column name that is derived from a member's name.
+	isNamed := func(known []string, name string) bool {
+		isSpelling := func(own string) bool { return declared.AreSpellings(own, name) }
+		return slices.ContainsFunc(known, isSpelling) || declared.AreSpellings(known[0], columns.NameOf(name))
 	}
-	for i, known := range p {
-		// known[0] is the requested name, which may be the column name derived from the member's name.
-		if !slices.Contains(known, names[i]) && known[0] != columns.NameOf(names[i]) {
-			return false
-		}
+	if len(names) >= len(p.names) && slices.EqualFunc(p.names, names[:len(p.names)], isNamed) {
+		return true
 	}
-	return true
+	// A name with dots stands for several nested names.
+	rest, isOnPath := p.source, true
+	for i := 0; i < len(names) && isOnPath && rest != ""; i++ {
+		rest, isOnPath = columns.CutField(rest, names[i])
+	}
+	return isOnPath && rest == ""
 }

@@ -27,7 +27,6 @@ type erasure struct {
 	selection
 	yes            *bool
 	dryRun, noWait bool
-	allSpellings   bool
 
 	s      *connection.Session
 	table  *ops.DescribeTableResponse
@@ -67,8 +66,7 @@ row. A key with several fields is a JSON object, and --key-format specifies bina
 keys. Use --file to keep keys and values out of the shell history. Requires the
 permissions read and delete on the topic.
 
-If a field with another spelling, such as Email for email, has one of the values, the
-command reports that field and exits 1. --all-spellings erases those rows too.`,
+A column covers all spellings of its name, such as Email for email.`,
 		Example: `  cpnode table erase customers --key 1042
   cpnode table erase clicks --key 1042 --key-format long
   cpnode table erase orders --column buyer.email --value ada@example.com --dry-run
@@ -78,7 +76,7 @@ command reports that field and exits 1. --all-spellings erases those rows too.`,
 	e.addFlags(c)
 	c.Flags().BoolVar(&e.dryRun, "dry-run", false, "only count the rows")
 	c.Flags().BoolVar(&e.noWait, "no-wait", false, "return once the erasure is requested")
-	c.Flags().BoolVar(&e.allSpellings, "all-spellings", false, "also search fields that differ from a --column only in spelling")
+	c.Flags().Bool("all-spellings", false, "has no effect, because an erasure always covers all spellings")
 	c.PreRunE = func(cmd *cobra.Command, _ []string) error { return e.check(cmd) }
 	return connection.Command(c, func(ctx context.Context, s *connection.Session, args []string) error {
 		e.s = s

@@ -7,8 +7,10 @@ import (
 	"strings"
 
 	"github.com/cpnode/cpnode/api"
-	"github.com/cpnode/cpnode/cmd/cpnode/internal/output"
 )
+
+// A node of release 0.8.0 covers only the spellings that an erasure lists, and reports the others on request. A later node covers all
+// spellings, and reports none.
 
 // findOtherSpellings returns the other spellings of the erasure's columns, if any of them has a value that is to be erased.
 func (e *erasure) findOtherSpellings(ctx context.Context, columns []string) (paths []string, _ error) {
@@ -31,18 +33,11 @@ func (e *erasure) findOtherSpellings(ctx context.Context, columns []string) (pat
 	return slices.Compact(slices.Sorted(slices.Values(paths))), nil
 }
 
-// countAllSpellings counts the rows. It includes the other spellings of the columns if the user has asked for that, and warns otherwise.
+// countAllSpellings counts the rows. It adds the other spellings of the columns to the erasure.
 func (e *erasure) countAllSpellings(ctx context.Context) error {
 	others, err := e.findOtherSpellings(ctx, e.columns)
 	if err != nil {
 		return err
-	}
-	if !e.allSpellings {
-		e.result.OtherSpellings = others
-		if len(others) > 0 {
-			output.Warn(e.s.Cmd, describeSpellings(others)+"; --all-spellings erases those rows too")
-		}
-		return e.count(ctx)
 	}
 	e.columns = append(e.columns, others...)
 	err = e.count(ctx)

@@ -121,18 +121,26 @@ func (e *evolution) add(parent *Column, f *datum.Field, t *datum.Type, positions
 	}
 	// The same applies to a record's other spellings of the field, unless f is a different field or has its own pending declaration. A new
 	// column would hide the spelling's earlier values, which are stored in the declared column, from ColumnsOf.
-	takesSpelling := func(c *Column) bool { return parent.takesSpelling(c, f) }
+	spelled := slices.IndexFunc(parent.Children, func(c *Column) bool { return e.takesSpelling(parent, c, f) })
 	mayBeSpelling := f.ColumnID == 0 && !f.AnySpelling && !f.Plain
-	if mayBeSpelling && slices.ContainsFunc(parent.Children, takesSpelling) && !isSeparateSpelling(t, f) {
-		return
+	if mayBeSpelling && spelled >= 0 && !isSeparateSpelling(t, f) {
+		if parent.Children[spelled].AnySpelling {
+			return
+		}
+		// An undeclared column must widen. The new column gets the same name, so that both columns count as one field.
+		respelled := *f
+		respelled.Name = parent.Children[spelled].spellingOf(f)
+		f = &respelled
 	}
-	// If f has doubles and the existing column has integers, the new double column may exceed MaxColumns. A revised table (feature level
-	// 11) joins the two columns automatically, which removes the integer column.
-	isIntegerForm := func(c *Column) bool { return c.isNamed(f) && isFractionalForm(c.Type(), f.Type) }
-	if e.IsRevised && slices.ContainsFunc(parent.Children, isIntegerForm) {
-		e.columnsLeft = max(e.columnsLeft, 1)
+	columnsLeft := e.columnsLeft
+	isWidening := e.replacesColumn(parent, f, positions)
+	if isWidening {
+		e.columnsLeft = MaxColumns
 	}
 	c := e.create(f)
+	if isWidening {
+		e.columnsLeft = columnsLeft - (MaxColumns - e.columnsLeft)
+	}
 	if c == nil {
 		return
 	}
@@ -149,6 +157,21 @@ func (e *evolution) add(parent *Column, f *datum.Field, t *datum.Type, positions
 			c.Distinct = true
 		}
 	}
+}
+
+// replacesColumn reports whether a new column for f will replace an existing column of the same field, and so may exceed MaxColumns. Below
+// feature level 13, a revised table replaces only a column of integers with a column of doubles.
+func (e *evolution) replacesColumn(parent *Column, f *datum.Field, positions []int) bool {
+	for at, c := range parent.Children {
+		isSameField := c.isNamed(f) || byAlias(c, f) || byNumber(c, f)
+		if isSameField && e.OneColumnPerField && !slices.Contains(positions, at) {
+			return true
+		}
+		if c.isNamed(f) && e.IsRevised && isFractionalForm(c.Type(), f.Type) {
+			return true
+		}
+	}
+	return false
 }
 
 // create returns a new column with as many of f's nested fields as the column limit allows, or nil if none fits.

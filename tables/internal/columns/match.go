@@ -17,15 +17,33 @@ func byOtherName(c *Column, f *datum.Field) bool { return slices.Contains(c.Also
 func bySource(c *Column, f *datum.Field) bool    { return c.Source == f.Name }
 func byAlias(c *Column, f *datum.Field) bool     { return slices.ContainsFunc(f.Aliases, c.hasName) }
 
-func bySpelling(c *Column, f *datum.Field) bool {
-	return c.AnySpelling && declared.SpellingKey(c.Source) == declared.SpellingKey(f.Name)
+// spellingOf returns the column's name for which f has another spelling, or "".
+func (c *Column) spellingOf(f *datum.Field) string {
+	if c.Plain != f.Plain || c.Source == f.Name {
+		return ""
+	}
+	if declared.AreSpellings(c.Source, f.Name) {
+		return c.Source
+	}
+	if at := slices.IndexFunc(c.Also, func(name string) bool { return declared.AreSpellings(name, f.Name) }); at >= 0 {
+		return c.Also[at]
+	}
+	return ""
 }
 
-// takesSpelling reports whether a child of c accepts field f as a spelling of the child's name, as the declared column amount accepts the
-// field Amount. A record's field that has columns under its own name stays with those columns, whatever its type, until a rewrite joins
-// them with the child. The two spellings may be different fields, so ColumnsOf does not search the child for such a field.
-func (c *Column) takesSpelling(child *Column, f *datum.Field) bool {
-	if !bySpelling(child, f) {
+// bySpelling reports whether a child of c matches f under any spelling. Below feature level 13, only a declared field does.
+func (s *Schema) bySpelling(c, child *Column, f *datum.Field) bool {
+	if child.AnySpelling && declared.AreSpellings(child.Source, f.Name) {
+		return true
+	}
+	return s.hasOneColumnPerField() && child.spellingOf(f) != "" && slices.Contains(c.ownChildren(), child)
+}
+
+// takesSpelling reports whether a child of c accepts field f as a spelling of the child's name, as the column amount accepts the field
+// Amount. A record's field that has columns under its own name stays with those columns, whatever its type, until a rewrite joins them with
+// the child. The two spellings may be different fields, so ColumnsOf does not search the child for such a field.
+func (s *Schema) takesSpelling(c, child *Column, f *datum.Field) bool {
+	if !s.bySpelling(c, child, f) {
 		return false
 	}
 	own := c.fieldWith(func(other *Column) bool { return other.isNamed(f) })
@@ -39,8 +57,21 @@ func (c *Column) takesSpelling(child *Column, f *datum.Field) bool {
 // matchers returns the matchers for the children of c, in order of precedence. A renamed field takes precedence over a new field that
 // reuses the original name. Names take precedence over Protobuf numbers, because Kafka Connect's converters number fields by position, so
 // that dropping a field renumbers other fields.
-func (c *Column) matchers() []matcher {
-	return []matcher{byOtherName, bySource, byAlias, byNumber, c.takesSpelling}
+//
+// t is the struct type with the fields. If t has several spellings of a name, the column stays with the spelling that created it.
+func (s *Schema) matchers(c *Column, t *datum.Type) []matcher {
+	if !s.hasOneColumnPerField() {
+		bySpelling := func(child *Column, f *datum.Field) bool { return s.takesSpelling(c, child, f) }
+		return []matcher{byOtherName, bySource, byAlias, byNumber, bySpelling}
+	}
+	byNewName := func(child *Column, f *datum.Field) bool {
+		return byOtherName(child, f) && !declared.AreSpellings(child.Source, f.Name)
+	}
+	bySpelling := func(child *Column, f *datum.Field) bool {
+		isOwnSpelling := func(other datum.Field) bool { return other.Name == child.Source && other.Name != f.Name }
+		return s.takesSpelling(c, child, f) && (child.AnySpelling || !slices.ContainsFunc(t.Fields, isOwnSpelling))
+	}
+	return []matcher{byNewName, bySource, byAlias, byNumber, bySpelling}
 }
 
 // place matches the fields of t to the children of c. The result has the child's index for each field, or -1 if the field has no column.
@@ -61,7 +92,7 @@ func (s *Schema) place(c *Column, t *datum.Type) []int {
 		p.match(bySource)
 		return p.positions
 	}
-	for _, matches := range c.matchers() {
+	for _, matches := range s.matchers(c, t) {
 		p.match(matches)
 	}
 	return p.positions
@@ -202,7 +233,8 @@ func (s *Schema) sharedColumnOf(c *Column, t *datum.Type, f *datum.Field) int {
 	return slices.IndexFunc(c.Children, func(child *Column) bool {
 		isJoiner := len(child.Joins) > 0 && (child.AnySpelling || !c.isJoining(child))
 		isJoinedName := (isFromReplacedStruct || isJoiner) && child.isNamed(f)
-		isJoinedSpelling := c.takesSpelling(child, f) && (isFromReplacedStruct || !isSeparateSpelling(t, f))
+		isJoinedSpelling := (isFromReplacedStruct || child.AnySpelling) && s.takesSpelling(c, child, f) &&
+			(isFromReplacedStruct || !isSeparateSpelling(t, f))
 		return (isJoinedName || isJoinedSpelling) && s.canHold(child, f)
 	})
 }
@@ -245,7 +277,7 @@ func (s *Schema) columnOf(row *datum.Type, name string) *Column {
 		}
 	}
 	// A joiner may match too, because only the joiner of a declared field takes a spelling that first appears during the rewrite.
-	for _, matches := range s.Root.matchers() {
+	for _, matches := range s.matchers(s.Root, row) {
 		for _, c := range s.Root.ownChildren() {
 			if matches(c, field) {
 				return c

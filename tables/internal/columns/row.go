@@ -71,7 +71,12 @@ func PlainType(kind datum.Kind) *datum.Type {
 func (s *Schema) OwnType() (_ *datum.Type, columnsLeft int) {
 	own := s.Root.clone()
 	own.Children = slices.DeleteFunc(own.ownChildren(), func(c *Column) bool { return c.Plain })
-	own.each((*Column).dropJoining)
+	own.each(func(c *Column) {
+		c.Children = slices.DeleteFunc(slices.Clone(c.Children), func(child *Column) bool {
+			// A declared joiner stays, so that it receives the values that would be stray values in the column that it replaces.
+			return c.isJoining(child) && !(s.OneColumnPerField && child.IsDeclared())
+		})
+	})
 	return own.Type(), MaxColumns - len(s.Root.Leaves())
 }
 
@@ -120,3 +125,6 @@ func (s *Schema) RowType(key, value *datum.Type) *datum.Type {
 	}
 	return row
 }
+
+// IsFinal reports whether a type from OwnType belongs to a column that must not widen for a number again.
+func IsFinal(t *datum.Type) bool { return t.Semantic == finalType }

@@ -63,9 +63,7 @@ func newDecoders(job *Job) *decoders {
 	// With table.value.subject, the user has stated that the values follow schemas of this registry.
 	d.checksValues = d.isStrict && d.topics != nil && d.named.subject == ""
 	if d.format == topicconfig.FormatJSON {
-		known, columnsLeft := job.Schema.OwnType()
-		d.inference = infer.New(known, columnsLeft, d.declarations)
-		d.inference.JoinsNumbers = job.Schema.IsRevised
+		d.inference = newInference(job.Schema, d.declarations)
 	}
 	return d
 }

@@ -27,10 +27,12 @@ type misfits struct {
 	convertible map[int]bool
 	// types caches copies of stored in which some columns are JSON text, keyed by the ids of those columns.
 	types map[string]*datum.Type
+	// joinsSpellings means that undeclared columns also take all spellings of their names.
+	joinsSpellings bool
 }
 
 func newMisfits(schema *columns.Schema, stored *datum.Type) *misfits {
-	return &misfits{stored, schema.Convertible(stored), map[string]*datum.Type{}}
+	return &misfits{stored, schema.Convertible(stored), map[string]*datum.Type{}, schema.OneColumnPerField}
 }
 
 // restore returns a stored row with its misfits moved from _kafka.other_fields back to their fields as JSON text, so that they can be
@@ -86,7 +88,7 @@ func (r *restoration) restoredType() *datum.Type {
 // remaining members. prefix is the path of v, including the final dot.
 func (r *restoration) takeMembers(prefix string, fields []datum.Field, v *datum.Value, members []member) []member {
 	for i, m := range members {
-		if at := fieldNamed(fields, v, m.name); at >= 0 {
+		if at := r.fieldNamed(fields, v, m.name); at >= 0 {
 			members[i].value = r.take(prefix+fields[at].Name, &fields[at], &v.Items[at], m.value)
 		}
 	}
@@ -95,11 +97,13 @@ func (r *restoration) takeMembers(prefix string, fields []datum.Field, v *datum.
 
 // fieldNamed returns the position of the stored field that a member of _kafka.other_fields belongs to, or -1. The exact name wins, then an
 // alias, and then another spelling. Among the columns of a split field, the column with a value in struct v wins.
-func fieldNamed(fields []datum.Field, v *datum.Value, name string) int {
+func (m *misfits) fieldNamed(fields []datum.Field, v *datum.Value, name string) int {
 	for _, isNamed := range []func(datum.Field) bool{
 		func(f datum.Field) bool { return f.Name == name },
 		func(f datum.Field) bool { return slices.Contains(f.Aliases, name) },
-		func(f datum.Field) bool { return f.AnySpelling && declared.AreSpellings(f.Name, name) },
+		func(f datum.Field) bool {
+			return (f.AnySpelling || m.joinsSpellings) && declared.AreSpellings(f.Name, name)
+		},
 	} {
 		first := slices.IndexFunc(fields, isNamed)
 		if first < 0 {

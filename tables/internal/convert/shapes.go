@@ -4,6 +4,9 @@ import (
 	"github.com/cpnode/cpnode/internal/kafka/datum"
 	"github.com/cpnode/cpnode/tables/internal/columns"
 	"github.com/cpnode/cpnode/tables/internal/datafile"
+	"github.com/cpnode/cpnode/tables/internal/declared"
+	"github.com/cpnode/cpnode/tables/internal/dotted"
+	"github.com/cpnode/cpnode/tables/internal/infer"
 	"github.com/cpnode/cpnode/tables/internal/missed"
 )
 
@@ -53,10 +56,12 @@ type shapes struct {
 	layout    *datafile.Layout
 	from      *decoders
 	byReaders map[[2]datum.Reader]*shape
+	// hasUnadopted means that records with a schema have added columns that type inference does not know yet.
+	hasUnadopted bool
 }
 
 func newShapes(schema *columns.Schema, d *decoders) *shapes {
-	return &shapes{datafile.NewLayout(schema), d, map[[2]datum.Reader]*shape{}}
+	return &shapes{layout: datafile.NewLayout(schema), from: d, byReaders: map[[2]datum.Reader]*shape{}}
 }
 
 // of returns the shape for a key reader and a value reader, and adds the columns that a new shape needs.
@@ -66,7 +71,7 @@ func (s *shapes) of(key, value datum.Reader) *shape {
 	if found != nil {
 		return found
 	}
-	found = newShape(s.layout.Schema, key, value)
+	found = newShape(s.layout.Schema, key, s.inFormsOfColumns(value))
 	s.byReaders[readers] = found
 	// Plain JSON gets its columns later, in settle, when type inference has seen more values.
 	if value == observed {
@@ -74,8 +79,30 @@ func (s *shapes) of(key, value datum.Reader) *shape {
 	}
 	if evolved := s.layout.Schema.EvolveDeclared(found.typ, s.from.declarations); evolved != s.layout.Schema {
 		s.layout = datafile.NewLayout(evolved)
+		s.hasUnadopted = true
 	}
 	return found
+}
+
+// inFormsOfColumns returns a reader that moves the values of a dotted field to the existing column of the nested form, and vice versa.
+func (s *shapes) inFormsOfColumns(value datum.Reader) datum.Reader {
+	_, isPlain := value.(*plain)
+	if value == nil || isPlain || !s.layout.Schema.OneColumnPerField {
+		return value
+	}
+	known, _ := s.layout.Schema.OwnType()
+	return dotted.Reader(value, known, false)
+}
+
+// newInference returns the type inference for plain JSON, which starts from a table's columns.
+func newInference(schema *columns.Schema, declarations *declared.Field) *infer.Inference {
+	known, columnsLeft := schema.OwnType()
+	if schema.OneColumnPerField {
+		return infer.NewConverting(known, columnsLeft, declarations)
+	}
+	inference := infer.New(known, columnsLeft, declarations)
+	inference.JoinsNumbers = schema.IsRevised
+	return inference
 }
 
 // settle returns the final shape in which a row is written. Plain JSON gets its columns only at this point, so that a field whose first
@@ -84,7 +111,11 @@ func (s *shapes) settle(waiting *shape) *shape {
 	if waiting.value != observed {
 		return waiting
 	}
+	if s.hasUnadopted {
+		s.from.inference.Adopt(s.layout.Schema.OwnType())
+	}
 	settled := s.of(waiting.key, s.from.inference.Reader())
+	s.hasUnadopted = false
 	settled.isInferred = true
 	return settled
 }

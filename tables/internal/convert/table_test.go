@@ -34,6 +34,9 @@ type table struct {
 	// subjects has the subject of each schema that is not registered under orders-value, by id.
 	subjects map[int]string
 
+	// isLevel13 gives the table one column for each field.
+	isLevel13 bool
+
 	current *iceberg.Table
 	version int64
 	offset  int64
@@ -107,9 +110,13 @@ func (x *table) register(schemaType, text string) func(record string) []byte {
 
 func (x *table) job() *Job {
 	described := &ops.DescribeTableResponse{TopicName: "orders", Config: x.config}
+	schema := x.current.Schema()
+	if x.isLevel13 {
+		schema = schema.WithOneColumnPerField()
+	}
 	return &Job{
 		Registry: x.registry, Cores: datafile.NewCores(1, func() uint64 { return 0 }), Table: described, Folder: x.folder,
-		Origin: iceberg.NewOrigin(x.version+1, time.Now(), "own"), Schema: x.current.Schema(), Base: x.current,
+		Origin: iceberg.NewOrigin(x.version+1, time.Now(), "own"), Schema: schema, Base: x.current,
 	}
 }
 

@@ -190,6 +190,8 @@ type transfer struct {
 	// typ is the type of the result. The result has the kept fields of the own type, and then the taken fields of the earlier type.
 	typ         *datum.Type
 	kept, taken []int
+	// joinsSpellings means that undeclared columns also take all spellings of their names.
+	joinsSpellings bool
 }
 
 // transferOf returns the cached plan for copying the field key.name from a row of type key.earlier to a row of type key.own. The resulting
@@ -199,6 +201,7 @@ func (h *inheritance) transferOf(key transferKey) *transfer {
 		return t
 	}
 	t := &transfer{transferKey: key, columns: h.schema.ColumnsOf(key.own, key.name), typ: datum.Of(datum.Struct)}
+	t.joinsSpellings = h.schema.OneColumnPerField
 	t.others = slices.DeleteFunc(slices.Clone(h.schema.Root.Children[columns.Builtins:]), func(c *columns.Column) bool {
 		return c.Plain || slices.Contains(t.columns, c)
 	})
@@ -235,7 +238,7 @@ func (t *transfer) isSameField(f *datum.Field) bool {
 func (t *transfer) isNamed(name string) bool {
 	hasName := func(c *columns.Column) bool { return c.Source == name || slices.Contains(c.Also, name) }
 	return name == t.name || slices.ContainsFunc(t.columns, func(c *columns.Column) bool {
-		isSpelling := c.AnySpelling && declared.SpellingKey(name) == declared.SpellingKey(t.name)
+		isSpelling := (c.AnySpelling || t.joinsSpellings) && declared.AreSpellings(name, t.name)
 		if isSpelling && !slices.ContainsFunc(t.others, hasName) {
 			return true
 		}

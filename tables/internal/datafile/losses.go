@@ -14,7 +14,7 @@ import (
 // A row's losses travel beside the row's value. RowGroup.Add stores them as JSON in _kafka.losses, and derives _kafka.error from them.
 
 // TakeLosses returns the losses of a stored row of type t, and clears the row's _kafka.error.
-func TakeLosses(t *datum.Type, row *datum.Value) (losses datum.Losses) {
+func TakeLosses(t *datum.Type, row *datum.Value) datum.Losses {
 	kafka := row.Items[columns.Kafka].Items
 	if !kafka[columns.Error].Present {
 		return nil
@@ -22,6 +22,7 @@ func TakeLosses(t *datum.Type, row *datum.Value) (losses datum.Losses) {
 	message := string(kafka[columns.Error].Bytes)
 	kafka[columns.Error] = datum.Value{}
 	at := slices.IndexFunc(t.Fields[columns.Kafka].Type.Fields, func(f datum.Field) bool { return f.Name == columns.LossesName })
+	var losses datum.Losses
 	if at >= 0 && json.Unmarshal(kafka[at].Bytes, &losses) == nil {
 		return losses
 	}

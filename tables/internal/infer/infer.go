@@ -2,7 +2,10 @@
 // record, and later a reader from the same Inference decodes the record. The first several records with a field therefore determine the
 // field's type together.
 //
-// A JSON member whose values have incompatible types gets several variants, each of which becomes a field. A node is the inferred type of
+// From feature level 13 on, all values of a member are converted to one type (see converted.go). Below that level, a member whose values
+// have incompatible types gets several variants, each of which becomes a field.
+//
+// A node is the inferred type of
 // one variant or list element. A node is fixed once a reader includes it, and the node's kind can then no longer be widened. Spellings are
 // names that differ only in case or separators, such as amount and Amount. A taker is a member with a user-declared type, which receives
 // the values of all spellings of the member's name. A declared field is pending until the field has a column. Kind 0 stands for null. The
@@ -10,6 +13,7 @@
 package infer
 
 import (
+	"cmp"
 	"encoding/json/jsontext"
 	"slices"
 
@@ -20,6 +24,8 @@ import (
 const (
 	// maxNameBytes is the maximum length of a member name that gets a field.
 	maxNameBytes = 256
+	// maxScans suffices to separate spellings, to share the node of another form, to find both forms in the record, and to add a member.
+	maxScans = 4
 	// wholeValue is the field name for a record that is not an object.
 	wholeValue = "value"
 )
@@ -29,12 +35,13 @@ type Inference struct {
 	// JoinsNumbers lets a member with integers get a second field for fractions, even if the column limit has been reached.
 	JoinsNumbers bool
 
+	converts    bool // the rules of feature level 13 apply; see converted.go
 	root        *node
 	columnsLeft int // how many more fields may be added
 	// freeStructs is how many more structs may be added without counting against columnsLeft, since a struct is not a primitive column.
 	// Further structs do count, so that objects without values cannot grow the type without bound.
 	freeStructs int
-	reader      *reader
+	reader      datum.Reader
 
 	scanner
 	isValid    bool // the current record has been validated
@@ -52,9 +59,9 @@ func New(known *datum.Type, columnsLeft int, declarations *declared.Field) *Infe
 // scan shows that two spellings are different fields (see recordFilled), so that each spelling gets its own member.
 func (in *Inference) Observe(record []byte) {
 	record = new(datum.Arena).RepairJSON(record)
-	in.mustRepeat = false
-	in.observeRecord(record)
-	if in.mustRepeat {
+	in.mustRepeat = true
+	for scans := 0; in.mustRepeat && scans < maxScans; scans++ {
+		in.mustRepeat = false
 		in.observeRecord(record)
 	}
 }
@@ -68,23 +75,29 @@ func (in *Inference) observeRecord(record []byte) {
 		return
 	}
 	in.objects++
-	in.observeMember(in.root, []byte(wholeValue), position{object: in.objects})
+	in.observeMember(in.root, []byte(wholeValue), position{object: in.objects, scope: in.objects})
 }
 
 // mayChange reports whether the current record is valid JSON and so may change the type. mayChange must be called before each change, and
 // discards the cached reader. Validation is deferred until this point, because most records change nothing.
 func (in *Inference) mayChange() bool {
-	in.isValid = in.isValid || jsontext.Value(in.text).IsValid(lenient)
-	if !in.isValid || in.failed {
-		in.failed = true
+	if !in.isValidRecord() {
 		return false
 	}
 	in.reader = nil
 	return true
 }
 
-// position holds a value's nesting depth, the number of enclosing lists, and the number of the enclosing object.
-type position struct{ depth, lists, object int }
+// isValidRecord reports whether the current record is valid JSON, and otherwise ends the scan.
+func (in *Inference) isValidRecord() bool {
+	in.isValid = in.isValid || jsontext.Value(in.text).IsValid(lenient)
+	in.failed = in.failed || !in.isValid
+	return !in.failed
+}
+
+// position holds a value's nesting depth, the number of enclosing lists, the number of the enclosing object, and the number of the outermost
+// object within the record or the innermost list.
+type position struct{ depth, lists, object, scope int }
 
 // allowed returns the kind that a value gets at a position: the given kind, or JSON if the value is nested too deeply.
 func (p position) allowed(kind datum.Kind) datum.Kind {
@@ -101,6 +114,7 @@ func (in *Inference) observeObject(n *node, at position) {
 	at.depth++
 	in.objects++
 	at.object = in.objects
+	at.scope = cmp.Or(at.scope, at.object)
 	for in.enter(); in.more(); {
 		in.observeMember(n, in.name(), at)
 	}
@@ -110,7 +124,7 @@ func (in *Inference) observeObject(n *node, at position) {
 // observeMember consumes the value of one member, and extends parent to hold the value. observeMember also records which object had the
 // member, in order to detect objects with two spellings of a name.
 func (in *Inference) observeMember(parent *node, name []byte, at position) {
-	kind, _ := in.begin()
+	kind, text := in.begin()
 	variants := parent.byName[string(name)]
 	// A name without a member may be a spelling of a declared field, which then takes the value.
 	var spelling string
@@ -121,7 +135,11 @@ func (in *Inference) observeMember(parent *node, name []byte, at position) {
 			variants = parent.byName[taker]
 		}
 	}
-	if kind != 0 {
+	switch {
+	case kind == 0:
+	case in.converts:
+		in.observeConvertedMember(parent, name, variants, kind, text, at)
+	default:
 		in.observeVariant(parent, name, variants, kind, at)
 	}
 	if variants == nil && kind != 0 {
@@ -190,7 +208,11 @@ func (in *Inference) extend(parent *node, name []byte, kind datum.Kind) *node {
 		// A declared column receives JSON text, and converts the text.
 		n = &node{kind: datum.JSON}
 	}
-	parent.add(string(name), n, isDeclared)
+	if in.converts {
+		parent.addConverted(string(name), n)
+	} else {
+		parent.add(string(name), n, isDeclared)
+	}
 	return n
 }
 

@@ -21,6 +21,16 @@ type node struct {
 	// null, and filledAs is the spelling in that object, or "" for the member's own name. Only a member's first variant uses these fields.
 	seenIn, filledIn int
 	filledAs         string
+
+	// The remaining fields serve the rules of feature level 13. column is the type of a fixed primitive node's column, or of a map's keys.
+	column  *datum.Type
+	isFinal bool // the column must not widen
+	// digits describes the node's numbers, if hasNumbers is set.
+	digits     digits
+	hasNumbers bool
+	// isUndecided marks a string node that has had only markers and quoted numbers.
+	isUndecided bool
+	forms
 }
 
 type member struct {
@@ -56,10 +66,8 @@ func fixedNode(t *datum.Type, declarations *declared.Field) *node {
 
 // newNode returns a node of the given kind. declarations holds the declared fields within the node, and may be nil.
 func newNode(kind datum.Kind, declarations *declared.Field) *node {
-	n := &node{kind: kind, declarations: declarations}
-	if kind == datum.List {
-		n.element = &node{declarations: declarations}
-	}
+	n := &node{declarations: declarations}
+	n.become(kind)
 	return n
 }
 

@@ -2,6 +2,7 @@ package infer
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/cpnode/cpnode/internal/kafka/datum"
 	"github.com/cpnode/cpnode/tables/internal/declared"
+	"github.com/cpnode/cpnode/tables/internal/dotted"
 )
 
 // maxValues limits the values decoded from one record. Even an empty object takes one value for every field of its type.
@@ -20,48 +22,86 @@ const maxValues = 1 << 20
 // Reader returns a reader for the records observed so far. The reader stays the same as long as the type is unchanged. A member without a
 // field, such as an array that has never had an element, is stored in the Rest field of the enclosing struct.
 func (in *Inference) Reader() datum.Reader {
-	if in.reader == nil {
-		in.reader = in.root.structReader("")
+	if in.reader != nil {
+		return in.reader
+	}
+	in.reader = fixer{converts: in.converts}.structReader(in.root, "")
+	if in.converts {
+		owned := fixer{converts: true, omitsBorrowers: true}.structReader(in.root, "")
+		in.reader = dotted.Reader(in.reader, owned.typ, true)
 	}
 	return in.reader
 }
 
 // reader is an immutable copy of a node.
 type reader struct {
-	name    string // the member's name, for messages
+	name    string // the member's path, for losses
 	ordinal int    // the index among the fields of the enclosing struct
 	typ     *datum.Type
 	element *reader
 	byName  map[string][]*reader
-	takers  map[string]string // see spellings.takers
+	// See the same fields of spellings.
+	takers   map[string]string
+	separate map[string]bool
+
+	// The remaining fields serve the rules of feature level 13. cast converts JSON text to a primitive type, and key reads a map's keys.
+	converts bool
+	cast     func(*datum.Arena, *datum.Value) datum.Value
+	key      *reader
 }
 
+// fixer builds readers.
+type fixer struct{ converts, omitsBorrowers bool }
+
 // fix returns the reader for a node, and marks the node as fixed. The result is nil if the node has had no primitive value yet.
-func (n *node) fix(name string) (r *reader) {
+func (f fixer) fix(n *node, path string) (r *reader) {
 	switch n.kind {
 	case 0:
 	case datum.Struct:
-		if candidate := n.structReader(name); len(candidate.byName) > 0 {
+		if candidate := f.structReader(n, path); len(candidate.byName) > 0 {
 			r = candidate
 		}
 	case datum.List:
-		if element := n.element.fix(name); element != nil {
-			r = &reader{name: name, typ: datum.ListOf(element.typ), element: element}
+		if element := f.fix(n.element, path); element != nil {
+			r = &reader{name: path, typ: datum.ListOf(element.typ), element: element}
 		}
+	case datum.Map:
+		r = &reader{name: path, key: f.primitiveReader(n.column, path), element: f.fix(n.element, path)}
+		r.typ = datum.MapOf(r.key.typ, r.element.typ)
 	default:
-		r = &reader{name: name, typ: datum.Of(n.kind)}
+		if f.converts {
+			n.column = n.primitiveType()
+			n.kind = n.column.Kind
+		}
+		r = f.primitiveReader(cmp.Or(n.column, datum.Of(n.kind)), path)
 	}
 	n.isFixed = n.isFixed || r != nil
 	return r
 }
 
+func (f fixer) primitiveReader(t *datum.Type, path string) *reader {
+	r := &reader{name: path, typ: t}
+	if f.converts && !f.omitsBorrowers {
+		r.cast = declared.Cast(path, datum.Of(datum.JSON), t)
+	}
+	return r
+}
+
 // structReader returns the reader for a struct node, and marks the members as fixed. The struct's type has a field for each variant that
 // has had a primitive value, and a last field, Rest, for all other members as JSON.
-func (n *node) structReader(name string) *reader {
-	r := &reader{name: name, typ: datum.Of(datum.Struct), byName: map[string][]*reader{}}
+func (f fixer) structReader(n *node, path string) *reader {
+	r := &reader{name: path, typ: datum.Of(datum.Struct), byName: map[string][]*reader{}, converts: f.converts}
 	r.takers = maps.Clone(n.spellings.takers)
+	r.separate = maps.Clone(n.spellings.separate)
 	for _, m := range n.members {
-		if child := m.fix(m.name); child != nil {
+		if f.omitsBorrowers && slices.Contains(m.borrowers, slot{n, m.name}) {
+			continue
+		}
+		childPath := m.name
+		if f.converts && path != "" { // release 0.8.0 expects only the last name in a loss
+			childPath = path + "." + m.name
+		}
+		if child := f.fix(m.node, childPath); child != nil {
 			child.ordinal = len(r.typ.Fields)
 			r.byName[m.name] = append(r.byName[m.name], child)
 			field := datum.Field{Name: m.name, Type: child.typ, IsAlternative: n.spellings.isAlternative(m.name)}
@@ -81,6 +121,8 @@ type reading struct {
 	arena *datum.Arena
 	limit int           // the maximum for the arena's Count
 	stack []datum.Value // the elements of the open lists
+	// scratch receives the losses of one cast.
+	scratch datum.Arena
 }
 
 var readings = sync.Pool{New: func() any { return &reading{} }}
@@ -130,15 +172,20 @@ func (s *reading) object(r *reader) datum.Value {
 // member decodes the value of one member into fields, the values of the enclosing struct. If no variant can hold the value, the member is
 // added to the last field, Rest, which holds such members as a JSON object.
 func (s *reading) member(parent *reader, name []byte, fields []datum.Value) {
+	from := s.InputOffset()
 	kind, text := s.begin()
 	if kind == 0 {
 		return
 	}
 	variants := parent.byName[string(name)]
-	if variants == nil && len(parent.takers) > 0 {
+	if variants == nil && len(parent.takers) > 0 && !parent.separate[string(name)] {
 		if taker, exists := parent.takers[declared.SpellingKey(string(name))]; exists {
 			variants = parent.byName[taker]
 		}
+	}
+	if parent.converts && variants != nil {
+		s.convertMember(variants[chooseConverted(variants, (*reader).kindOf, kind, text)], name, from, kind, text, fields)
+		return
 	}
 	i := choose(variants, (*reader).kindOf, kind)
 	if i < 0 {

@@ -35,6 +35,22 @@ func (s *spellings) add(name string, takesAnySpelling bool) {
 	}
 }
 
+// addAlias makes a member the taker of a name that its field has had in a schema, unless the name already has a taker.
+func (s *spellings) addAlias(alias, name string) {
+	if key := declared.SpellingKey(alias); s.takers[key] == "" {
+		s.takers[key] = name
+	}
+}
+
+// remove is the reverse of add.
+func (s *spellings) remove(name string) {
+	key := declared.SpellingKey(name)
+	s.names[key] = slices.DeleteFunc(s.names[key], func(own string) bool { return own == name })
+	if s.takers[key] == name {
+		delete(s.takers, key)
+	}
+}
+
 // isAlternative reports whether a member has another spelling, and no record has had both spellings.
 func (s *spellings) isAlternative(name string) bool {
 	key := declared.SpellingKey(name)

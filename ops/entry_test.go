@@ -207,6 +207,9 @@ func TestEntriesWithTheLaterFieldsOfTables(t *testing.T) {
 		&requestCommand[CommitTableRequest, *TableResult, *CommitTableRequest]{CommitTableRequest{
 			Ranges: []TableRange{}, Erased: 2, Totals: store.TableTotals{Keyless: 3, Erased: 4},
 		}},
+		&requestCommand[CommitTableRequest, *TableResult, *CommitTableRequest]{CommitTableRequest{
+			Ranges: []TableRange{}, Missed: store.TableMissed{Fields: []store.TableMissedField{}}, ErasedKeys: Bytes("0123456789abcdef"),
+		}},
 		&advanceTableMark{AdvanceTableMark{Incomplete: true}},
 		&requestCommand[AlterTableRequest, *TableResult, *AlterTableRequest]{AlterTableRequest{ForgetGlue: true}},
 		&requestCommand[CommitTableRequest, *TableResult, *CommitTableRequest]{CommitTableRequest{

@@ -27,7 +27,11 @@ type CommitTableRequest struct {
 	Rewritten   int64             `json:"rewritten,omitzero" min:"0" default:"0" doc:"The number of rewrite requests that this version has completed."`
 	Erased      int64             `json:"erased,omitzero" min:"0" default:"0" doc:"The number of erasures that this version has completed. Never decreases."`
 	Missed      store.TableMissed `json:"missed,omitzero" default:"" doc:"The rows that are missing or incomplete."`
+	ErasedKeys  Bytes             `json:"erased_keys,omitzero" default:"" doc:"From feature level 13: the digests of the keys whose rows an erasure removes from an upsert table."`
 }
+
+// MaxErasedKeys bounds the digests in CommitTableRequest.ErasedKeys.
+const MaxErasedKeys = maxWaitingDigests
 
 // maxMissedFields bounds a part of the table's row.
 const maxMissedFields = 32
@@ -52,14 +56,33 @@ func (r *CommitTableRequest) Validate(lim Limits) error {
 	if (r.Missed.Rows == 0) != (len(r.Missed.Fields) == 0) {
 		return invalid("missed", "must have both rows and fields, or neither")
 	}
+	if len(r.ErasedKeys)%tableDigestBytes != 0 || len(r.ErasedKeys) > MaxErasedKeys*tableDigestBytes {
+		return invalid("erased_keys", "must have up to %d digests of %d bytes", MaxErasedKeys, tableDigestBytes)
+	}
 	if err := atMost("missed.fields", len(r.Missed.Fields), maxMissedFields); err != nil {
 		return err
 	}
 	return atMost("ranges", len(r.Ranges), lim.Partitions)
 }
 
+// withoutSecrets returns a copy of the request with zeros for its digests, from which short keys could be guessed: see WithoutSecrets.
+func (r *CommitTableRequest) withoutSecrets() any {
+	if len(r.ErasedKeys) == 0 {
+		return nil
+	}
+	hidden := *r
+	hidden.ErasedKeys = make(Bytes, tableDigestBytes)
+	return &hidden
+}
+
 // Begin returns steps that log one entry, or none if the commit is rejected.
-func (r *CommitTableRequest) Begin(Settings) Steps { return stepsForRequest(r) }
+func (r *CommitTableRequest) Begin(Settings) Steps {
+	logged := *r
+	if len(r.ErasedKeys) == 0 {
+		logged.ErasedKeys = nil // only a nil slice is omitted from the entry, and earlier releases do not know this field
+	}
+	return stepsForRequest(&logged)
+}
 
 // withoutAgeChecks rejects a commit that drops rows because of their age.
 func (r *CommitTableRequest) withoutAgeChecks(*Settings) Write {
@@ -73,6 +96,9 @@ func (r *CommitTableRequest) decide(tx *store.ReadTx, nowMs int64) (tableDecisio
 	t, exists, err := tx.Table(r.TableID)
 	if err != nil || !exists || t.PurgeAt != 0 {
 		return rejectTableChange(ResourceNotFound, noSuchTable), err
+	}
+	if len(r.ErasedKeys) > 0 && !rulesOf(tx).remembersErasures() {
+		return rejectTableChange(UnsupportedFeatureLevel, "erased_keys: requires feature level 13"), nil
 	}
 	if t.Version != r.Version {
 		return rejectTableChange(InvalidUpdateVersion, "the table has changed since this commit was prepared"), nil
@@ -148,6 +174,9 @@ func (r *CommitTableRequest) write(tx *store.WriteTx, t store.Table, offsets []s
 		if err := tx.PutTableOffset(r.TableID, added.Partition, offsets[i]); err != nil {
 			return err
 		}
+	}
+	if err := rememberErasedKeys(tx, r.TableID, &t, r.ErasedKeys, nowMs); err != nil {
+		return err
 	}
 	t.Version++
 	t.Location = r.Location

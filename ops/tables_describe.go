@@ -190,13 +190,13 @@ func (r *DescribeTableRequest) Query(tx *store.ReadTx, _ Limits) (any, error) {
 	response.Error = None
 	response.OneColumnPerField = rulesOf(tx).keepsOneColumnPerField()
 	response.TableInfo, err = tableInfo(tx, id, &t)
+	if err == nil {
+		response.RemembersErasures, err = tx.HasErasures(t.TopicID)
+	}
 	if err != nil || response.State == TableDetached || t.PurgeAt != 0 {
 		return response, err
 	}
 	topic, _, err := tx.Topic(t.TopicID)
-	if err == nil {
-		response.RemembersErasures, err = tx.HasErasures(t.TopicID)
-	}
 	if err != nil {
 		return response, err
 	}

@@ -19,22 +19,45 @@ const (
 // rememberErasure adds a table's pending erasure with the index i to the erasures of the table's topic.
 func rememberErasure(tx *store.WriteTx, id store.TableID, t *store.Table, i int) error {
 	e := &store.TopicErasure{TableErasure: t.Erasures[i], TableID: id, Number: t.Erased + 1 + int64(i), Config: t.Config}
-	if isNeeded, err := hasErasedRecords(&tx.ReadTx, t.TopicID, e); err != nil || !isNeeded {
+	return remember(tx, t.TopicID, e)
+}
+
+// rememberErasedKeys adds an erasure with the number 0, which covers all records that an upsert table has converted for some keys.
+func rememberErasedKeys(tx *store.WriteTx, id store.TableID, t *store.Table, digests Bytes, nowMs int64) error {
+	if len(digests) == 0 {
+		return nil
+	}
+	e := &store.TopicErasure{RequestedAt: nowMs, Digests: string(digests), TableID: id, Config: t.Config}
+	err := tx.LogsOfTopic(t.TopicID, -1, func(k store.LogKey, _ *store.Log) (bool, error) {
+		offset, err := tx.TableOffset(id, k.Partition)
+		e.Ends = append(e.Ends, offset.Next)
+		return true, err
+	})
+	if err != nil {
+		return err
+	}
+	return remember(tx, t.TopicID, e)
+}
+
+// remember adds an erasure to the erasures of a topic, within maxRememberedBytes.
+func remember(tx *store.WriteTx, topic store.TopicID, e *store.TopicErasure) error {
+	if isNeeded, err := hasErasedRecords(&tx.ReadTx, topic, e); err != nil || !isNeeded {
 		return err
 	}
 	var keys []store.ErasureKey
 	var earlier []*store.TopicErasure
 	size := e.Size()
-	err := tx.ErasuresOfTopic(t.TopicID, func(k store.ErasureKey, e *store.TopicErasure) (bool, error) {
+	err := tx.ErasuresOfTopic(topic, func(k store.ErasureKey, e *store.TopicErasure) (bool, error) {
 		keys = append(keys, k)
 		earlier = append(earlier, e)
 		size += e.Size()
 		return true, nil
 	})
-	if err != nil {
+	// Erased keys only supplement a requested erasure, so a bulk erasure's keys must not displace requests.
+	if isOptional := e.Number == 0; err != nil || (isOptional && size > maxRememberedBytes/2) {
 		return err
 	}
-	next := store.ErasureKey{Topic: t.TopicID}
+	next := store.ErasureKey{Topic: topic}
 	if len(keys) > 0 {
 		next.Sequence = keys[len(keys)-1].Sequence + 1
 	}
@@ -45,15 +68,29 @@ func rememberErasure(tx *store.WriteTx, id store.TableID, t *store.Table, i int)
 		size -= earlier[folded].Size()
 	}
 	if folded > 0 {
-		floor := &store.TopicErasure{RequestedAt: earlier[folded-1].RequestedAt, Ends: earlier[folded-1].Ends}
 		if err := each(keys[:folded-1], tx.RemoveTopicErasure); err != nil {
 			return err
 		}
-		if err := tx.PutTopicErasure(keys[folded-1], floor); err != nil {
+		if err := tx.PutTopicErasure(keys[folded-1], floorOf(earlier[:folded])); err != nil {
 			return err
 		}
 	}
 	return tx.PutTopicErasure(next, e)
+}
+
+// floorOf returns the floor that covers all offsets of some erasures.
+func floorOf(erasures []*store.TopicErasure) *store.TopicErasure {
+	floor := &store.TopicErasure{}
+	for _, e := range erasures {
+		floor.RequestedAt = e.RequestedAt
+		for partition, end := range e.Ends {
+			if partition == len(floor.Ends) {
+				floor.Ends = append(floor.Ends, 0)
+			}
+			floor.Ends[partition] = max(floor.Ends[partition], end)
+		}
+	}
+	return floor
 }
 
 // rememberPendingErasures remembers the pending erasures of a cluster that reaches feature level 13.
@@ -88,7 +125,7 @@ func hasErasedRecords(tx *store.ReadTx, topic store.TopicID, e *store.TopicErasu
 	return false, nil
 }
 
-// obsoleteErasures returns up to limit erasures whose records are deleted. A later erasure of a topic covers all offsets of an earlier
+// obsoleteErasures returns up to limit erasures whose records are deleted. A later request covers all offsets of an earlier
 // erasure, so the search of a topic ends at the first erasure that is still needed.
 func obsoleteErasures(tx *store.ReadTx, limit int64) (obsolete []store.ErasureKey, _ error) {
 	var topic store.TopicID
@@ -133,7 +170,7 @@ func (c *forgetErasures) Apply(tx *store.WriteTx, _ int64) (any, error) {
 // RememberedErasure is an erasure that covers records which a table has not converted yet.
 type RememberedErasure struct {
 	TableErasure
-	TableID store.TableID     `json:"table_id" doc:"The table for which the erasure was requested. The digests and the number are of that table."`
+	TableID store.TableID     `json:"table_id" doc:"The table for which the erasure was requested. The digests and the number are of that table. The number 0 marks the erased_keys of a commit."`
 	Config  map[string]string `json:"config" doc:"That table's configs at the time of the request."`
 }
 

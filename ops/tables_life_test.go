@@ -185,3 +185,17 @@ func TestANewTableBeginsAfterTheErasuresThatDoNotFit(t *testing.T) {
 	require.EqualValues(t, 3, remembered[0].Number)
 	require.EqualValues(t, 40, c.table().Partitions[0].Offset, "the end of the second erasure")
 }
+
+func TestErasedKeysCoverTheRecordsThatTheTableHasConverted(t *testing.T) {
+	c := newTabled(t, "")
+	c.level(12)
+	c.write(1, 1, 1)
+	commit := c.request(0, 0, 10)
+	commit.ErasedKeys = someDigests(1)
+	require.Equal(t, ops.UnsupportedFeatureLevel, c.change(commit))
+	c.level(13)
+	require.Equal(t, ops.None, c.change(commit))
+	require.Empty(t, c.remembered())
+	c.recreateTable()
+	require.Equal(t, []int64{10}, c.remembered()[0].Ends)
+}

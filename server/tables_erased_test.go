@@ -67,7 +67,11 @@ func TestAnErasedPersonDoesNotReturnInANewTable(t *testing.T) {
 			[]string{`ada {"born": 86400}`, bob}, "1970-01-02T00:00:00Z", []string{"born"}},
 		"with an earlier version": {upsert, "", []string{`ada {"buyer": {"email": "ada@old.example.com"}}`, ada, bob},
 			"ada@example.com", []string{"buyer.email"}},
-		"of Debezium":           {upsert, "", events, "ada@example.com", []string{"email"}},
+		"of Debezium": {upsert, "", events, "ada@example.com", []string{"email"}},
+		"in an earlier version, appended": {upsert, "table.mode=append",
+			[]string{`ada {"buyer": {"email": "ada@old.example.com"}}`, ada, bob}, "ada@example.com", []string{"buyer.email"}},
+		"inherited": {upsert, "", append(events, event("ada", "null", `{"email": "__debezium_unavailable_value", "name": "Ada"}`)),
+			"ada@example.com", []string{"email"}},
 		"of Debezium, appended": {upsert, "table.mode=append", events, "ada@example.com", []string{"email"}},
 	} {
 		t.Run(name, func(t *testing.T) {

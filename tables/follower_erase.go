@@ -15,8 +15,8 @@ import (
 // from before the request. The erasure ends after searching all files that existed at the beginning, including the files of earlier
 // snapshots. Rows of later records are recognized by their offsets, and are kept.
 //
-// The table is never rewound to a version from before the end of an erasure. No record that the erasure covers is therefore converted
-// again, and nothing about the erasure has to be remembered.
+// The table is never rewound to a version from before the end of an erasure. The topic remembers the erasure for later tables, and for
+// the records that a paused table has not read.
 
 // hasAllBefore reports whether a table has all stable records that an erasure covers, which are the records below the erasure's end offsets
 // (e.Ends). The result is always true for a table that is not active, because such a table gets no more records.
@@ -71,6 +71,9 @@ func (f *follower) erase(ctx context.Context, t *ops.DescribeTableResponse) erro
 	if namesEmptied {
 		search.NameEmptiedColumns()
 	}
+	if t.RemembersErasures {
+		search.CollectKeys()
+	}
 	pass := f.maintenance(t, iceberg.NewOrigin(t.Version+1, f.now(), f.ClusterID()))
 	pass.RedoBelow = tasks.RedoBelow
 	result, err := search.Pass(ctx, pass, &tasks.Search)
@@ -88,5 +91,5 @@ func (f *follower) erase(ctx context.Context, t *ops.DescribeTableResponse) erro
 		tasks.Search = iceberg.Search{}
 	}
 	change.Tasks = &tasks
-	return f.commit(ctx, t, change, &ops.CommitTableRequest{})
+	return f.commit(ctx, t, change, &ops.CommitTableRequest{ErasedKeys: search.ErasedKeys()})
 }

@@ -493,7 +493,9 @@ func proposeTableLife(t *testing.T, nodes []embeddedNode) {
 	propose(t, nodes, &ops.EraseTableRowsRequest{TableID: table, Digests: make(ops.Bytes, 16)})
 	propose(t, nodes, &ops.DeleteTopicsRequest{TopicIDs: []store.TopicID{first}})
 	create(second)
-	propose(t, nodes, &ops.CommitTableRequest{TableID: table, Location: "s3://lake/twice", Metadata: "metadata/1", Ranges: []ops.TableRange{{To: 10}}})
+	propose(t, nodes, &ops.CommitTableRequest{
+		TableID: table, Location: "s3://lake/twice", Metadata: "metadata/1", Ranges: []ops.TableRange{{To: 10}}, ErasedKeys: make(ops.Bytes, 16),
+	})
 	propose(t, nodes, &ops.PurgeDeletedLogsRequest{})
 }
 

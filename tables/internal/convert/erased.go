@@ -48,7 +48,8 @@ func loadErased(ctx context.Context, job *Job) (groups erasedRecords, _ error) {
 			continue
 		}
 		at := slices.IndexFunc(groups, func(g *erasureGroup) bool {
-			return g.newest.TableID == e.TableID && maps.Equal(g.newest.Config, e.Config)
+			isSameKind := (g.newest.Number == 0) == (e.Number == 0) // the end offsets ascend only among requests, and among erased keys
+			return g.newest.TableID == e.TableID && isSameKind && maps.Equal(g.newest.Config, e.Config)
 		})
 		if at < 0 {
 			at = len(groups)

@@ -68,6 +68,8 @@ type Search struct {
 	countsKeys bool // count the keys that refer to a schema but are not decoded
 	// emptied is nil unless the search records the columns in which the matching rows have values.
 	emptied *emptied
+	// keys is nil unless the search records the keys of the matching rows.
+	keys *erasedKeys
 }
 
 // NewSearch returns a search for the given erasures, which must be ordered oldest first. The schema need not have the erasures' columns.
@@ -176,6 +178,9 @@ func (s *Search) find(ctx context.Context, folder *iceberg.Folder, e *iceberg.En
 	})
 	if err == nil && s.emptied != nil && found.rows.Len() > 0 {
 		err = s.emptied.add(ctx, folder, &e.File, s.schema, found.rows)
+	}
+	if isCollected := s.keys != nil && !isRemoved && found.rows.Len() > 0; err == nil && isCollected {
+		err = s.collectKeys(ctx, folder, &e.File, found.rows, deleted)
 	}
 	return found, err
 }

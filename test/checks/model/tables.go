@@ -312,9 +312,9 @@ func (m *Model) describeTable(r tableRef) (any, string) {
 		return describedTable{Error: notFound, tableRow: missing, Partitions: []tablePartition{}}, ""
 	}
 	described := describedTable{Error: noError, tableRow: m.tableRow(x), Partitions: []tablePartition{}}
+	described.RemembersErasures = slices.ContainsFunc(m.erasures, func(e topicErasure) bool { return e.topic == x.TopicID })
 	described.OneColumnPerField = m.cfg.FeatureLevel >= tableLifeLevel
 	if x.PurgeAt == 0 && described.State != "detached" {
-		described.RemembersErasures = slices.ContainsFunc(m.erasures, func(e topicErasure) bool { return e.topic == x.TopicID })
 		logs := m.topics[x.TopicID].logs
 		explainsGaps := m.cfg.FeatureLevel >= tableColumnTypesLevel && x.Config["table.mode"] == "upsert"
 		if explainsGaps && x.Version == 0 {

@@ -70,6 +70,8 @@ func TestAFieldOfPlainJSONKeepsOneColumn(t *testing.T) {
 		{`{"id":1} ; {"id":2,"ID":3} ; {"ID":4}`, "id long, ID_2 long", `1 null | 2 3 | null 4`, "0"},
 		{`{"l.v":1} ; {"L":{"v":"2"}} | {"l":{"v":"x"}}`, "l_v long", `1 | 2 | null rest {"L":{"v":"x"}}`, "1 L.v:wrong_type"},
 		{`{"l":{"v":1}} | {"l.v":2,"l":{"w":3}} ; {"l.v":4}`, "l struct<v: long, w: long>", `{"v":1,"w":null} | {"v":2,"w":3} | {"v":4,"w":null}`, "0"},
+		{`{"l":{"v":1}} ; {"l.v":{"k":2}}`, "l struct<v: long>", `{"v":1} | null rest {"l.v":{"k":2}}`, "1 l.v:wrong_type"},
+		{`{"a.b":{"c":1}} ; {"a":{"b":{"c":2}}}`, "a_b struct<c: long>", `{"c":1} | {"c":2}`, "0"},
 		{`[{"l.v":1},{"l":{"v":2}}]`, "a list<struct<l_v: long>>", `[{"l_v":1},{"l_v":2}]`, "0"},
 		{`{"l.v":1} ; {"l":{"v":2},"l.v":3}`, "l_v long, l struct<v: long>", `1 null | 3 {"v":2}`, "0"},
 		{`{"l_v":1} | {"l":{"v":2}}`, "l_v long, l struct<v: long>", `1 null | null {"v":2}`, "0"},

@@ -119,7 +119,7 @@ func (in *Inference) observeConvertedMember(parent *node, name []byte, variants 
 	switch {
 	case len(variants) > 0:
 		n = variants[chooseConverted(variants, (*node).kindOf, kind, text)]
-	case !in.borrow(parent, string(name), kind):
+	case !in.borrow(parent, string(name)):
 		n = in.extend(parent, name, at.allowed(kind))
 	}
 	if n == nil {

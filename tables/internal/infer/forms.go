@@ -57,10 +57,10 @@ func (n *node) ownerOf(name string) *node {
 }
 
 // borrow adds a member that shares the node of another form, if there is such a form. The record must then be observed again.
-func (in *Inference) borrow(parent *node, name string, kind datum.Kind) bool {
+func (in *Inference) borrow(parent *node, name string) bool {
 	// Beyond the column limit, every record repeats this search for its members without a column.
 	mayHaveForms := parent.prefix != "" || strings.Contains(name, ".")
-	if !mayHaveForms || kind == datum.Struct || parent.unshared[name] || parent.spellings.separate[name] {
+	if !mayHaveForms || parent.unshared[name] || parent.spellings.separate[name] {
 		return false
 	}
 	owner := parent.ownerOf(name)

@@ -22,10 +22,10 @@ func (f Field) describe(t Table) string {
 		earlierRows = "send the earlier records again; `cpnode table rewrite` then recounts the rows"
 	}
 	switch {
-	case f.Cause == Split:
-		return fmt.Sprintf("the field %.100q has values in a second column; `cpnode table rewrite` joins the columns in a type that holds "+
-			"all values, which is a string for numbers and text; to keep another type, first declare the field in table.column.types, "+
-			"or erase the rows with stray values", f.Name)
+	// Only a table from before feature level 13 has these two causes, for the columns that it cannot join automatically.
+	case f.Cause == Split, f.Cause == Respelled:
+		return fmt.Sprintf("the field %.100q has values in a second column, for another type or spelling; declare the field's type in "+
+			"table.column.types, and run `cpnode table rewrite`; if the spellings are different fields, declare both", f.Name)
 	case f.Cause == NoColumn && t.IsFull:
 		return fmt.Sprintf("the table is out of columns, so read the field %.100q in _kafka.other_fields; for later rows, "+
 			"`cpnode table rewrite` drops empty columns; if field names are data, give table.value.subject a schema with a map, then %s",
@@ -38,13 +38,9 @@ func (f Field) describe(t Table) string {
 			"_kafka.value or _kafka.other_fields has the originals; in plain JSON, declare a decimal or a string in table.column.types, "+
 			"and run `cpnode table rewrite`; otherwise correct the schema or the producer for later rows; %s", f.Name, earlierRows)
 	case f.Cause == WrongType:
-		return fmt.Sprintf("the field %.100q has values that do not fit its declared type, so the column has null or a rounded number, "+
-			"and _kafka.other_fields has the original value; correct table.column.types or erase those rows by key, and then run "+
-			"`cpnode table rewrite`", f.Name)
-	case f.Cause == Respelled:
-		return fmt.Sprintf("the field %.100q differs from another field only in spelling, so a query of either name misses rows; to join "+
-			"the columns, declare the field's type, or the type of a field within it, in table.column.types, and run "+
-			"`cpnode table rewrite`; if the fields are different, declare both spellings instead", f.Name)
+		return fmt.Sprintf("the field %.100q has values that do not fit the type of its column, so the column has null or a rounded "+
+			"number, and _kafka.other_fields has the original value; correct the producer, or declare another type in table.column.types "+
+			"and run `cpnode table rewrite`", f.Name)
 	case f.Cause == NoSchema && t.IsKeyed:
 		return "records without a schema id have only their bytes in the column value, so queries of the other columns miss those rows; " +
 			"if the records are JSON, drop the table, and enable it again with table.format=json"

@@ -48,7 +48,8 @@ func TestARewriteCountsTheMissedRowsAgain(t *testing.T) {
 	testbed.Run(t, func(t *testbed.Bed) {
 		n := startJSONTable(t, false)
 		require.Equal(t, "0", missedOf(n.commit(`{"n": 1, "tags": []}`)), "an empty array has no column, and no value either")
-		require.Equal(t, "2 n:split :undecoded", missedOf(n.commit(`{"n": "two"}`, `{"n":`)))
+		require.Equal(t, "2 n:wrong_type :undecoded", missedOf(n.commit(`{"n": "two"}`, `{"n":`)))
+		n.configure("table.column.types", "n:string")
 		require.Equal(t, "1 :undecoded", missedOf(n.rewrite()))
 	})
 }

@@ -19,69 +19,150 @@ import (
 	"github.com/cpnode/cpnode/test/framework/testbed"
 )
 
-// summed are the fields of the records. A count names three for each cause, so it can name them all.
-var summed = []string{"a", "b", "o.x"}
+// largeID is the first integer that a double rounds.
+const largeID = "9007199254740993"
 
 // sale is a record, with the numbers that it has.
 type sale struct {
 	*kgo.Record
 	numbers map[string]string // by field
+	// isFlawed means that the record has a stray value or an invalid byte. Only such a record may be reported.
+	isFlawed bool
 }
 
-// seller makes random records. Each run has only some kinds of trouble, so that many tables have none.
+// seller makes random records, whose fields change their types, spellings and forms.
 type seller struct {
 	*rand.Rand
-	numbers                  []string
-	hasSchemas, hasMalformed bool
-	isKeyed                  bool
+	fields                        []string
+	isKeyed, hasSchemas, hasFlaws bool
 }
 
 func newSeller(seed uint64) *seller {
-	s := &seller{Rand: rand.New(rand.NewPCG(seed, 0)), numbers: []string{"1", "2", "7", "-3", "40", "2.5"}, isKeyed: seed%2 == 1}
-	for _, odd := range []string{"9007199254740993", `"12"`, "0.12345678901234567890123", "[4]"} {
-		if s.IntN(5) == 0 {
-			s.numbers = append(s.numbers, odd)
-		}
+	s := &seller{Rand: rand.New(rand.NewPCG(seed, 0)), fields: []string{"a", "id", "o.x"}, isKeyed: seed%2 == 1}
+	s.hasSchemas = seed%3 != 2
+	s.hasFlaws = seed%4 != 2
+	for i := range []int{30, 0, 0, 0, 0}[seed%5] {
+		s.fields = append(s.fields, fmt.Sprint("price_", i))
 	}
-	s.hasSchemas = s.IntN(3) == 0
-	s.hasMalformed = s.IntN(5) == 0
 	return s
 }
 
-func (s *seller) next() sale {
-	made := sale{&kgo.Record{Key: fmt.Append(nil, "k", s.IntN(6))}, map[string]string{}}
-	if s.IntN(10) == 0 {
-		return made // a tombstone
+func (s *seller) oneOf(choices ...string) string { return choices[s.IntN(len(choices))] }
+
+// member returns a JSON member for a field, in any spelling and form.
+func (s *seller) member(field, value string) string {
+	name := s.oneOf(field, strings.ToUpper(field), strings.ReplaceAll(field, "_", "-"))
+	if outer, inner, isNested := strings.Cut(name, "."); isNested && s.IntN(2) == 0 {
+		return fmt.Sprintf("%q:{%q:%s}", outer, inner, value)
 	}
-	if s.hasSchemas && s.IntN(2) == 0 {
-		return s.withSchema(made)
+	return fmt.Sprintf("%q:%s", name, value)
+}
+
+// plain returns a record of plain JSON. valueOf returns a field's value, or "".
+func (s *seller) plain(valueOf func(field string) string) sale {
+	made := sale{Record: &kgo.Record{Key: fmt.Append(nil, "k", s.IntN(6))}, numbers: map[string]string{}}
+	members := []string{`"note":"paid"`}
+	if s.hasFlaws && s.IntN(4) == 0 {
+		members[0] = s.oneOf("\"note\":\"5 \xe2\x82\"", `"note":"cut \ud83d"`)
+		made.isFlawed = true
 	}
-	var members []string
-	for _, field := range summed {
-		if s.IntN(3) > 0 {
-			value := s.numbers[s.IntN(len(s.numbers))]
-			made.numbers[field] = strings.Trim(value, `"[]`)
-			members = append(members, map[string]string{"a": `"a":` + value, "b": `"b":` + value, "o.x": `"o":{"x":` + value + "}"}[field])
+	for _, field := range s.fields {
+		value := valueOf(field)
+		switch {
+		case value == "":
+			continue
+		case numberOf(value) == nil:
+			made.isFlawed = true
+		default:
+			made.numbers[field] = value
 		}
+		members = append(members, s.member(field, value))
 	}
 	made.Value = []byte("{" + strings.Join(members, ",") + "}")
-	if s.hasMalformed && s.IntN(8) == 0 {
-		made.Value = made.Value[:len(made.Value)-1]
+	return made
+}
+
+// first returns the record that gives all fields a column of integers.
+func (s *seller) first() sale {
+	return s.plain(func(field string) string {
+		if field == "id" {
+			return largeID
+		}
+		return "1"
+	})
+}
+
+func (s *seller) next() sale {
+	switch {
+	case s.IntN(10) == 0:
+		return sale{Record: &kgo.Record{Key: fmt.Append(nil, "k", s.IntN(6))}} // a tombstone
+	case s.hasSchemas && s.IntN(3) == 0:
+		return s.withSchema()
 	}
-	return made
+	return s.plain(func(string) string {
+		if s.hasFlaws && s.IntN(6) == 0 {
+			return s.oneOf(`""`, `"n/a"`, "true", "[4]", `{"k":4}`)
+		}
+		return s.oneOf("", "", "1", "7", "-3", "5000000000", "2.0", `"12"`, `"40"`, s.oneOf("2", "3", "2.5", `"20.125"`))
+	})
 }
 
-// withSchema gives the record a schema of Kafka Connect, whose types change from one record to the next.
-func (s *seller) withSchema(made sale) sale {
-	types := [][2]string{{"int32", "5"}, {"int64", "9007199254740993"}, {"int64", "6"}, {"double", "0.25"}, {"string", `"8"`}}
+// withSchema returns a record with a schema of Kafka Connect, whose types change from one record to the next.
+func (s *seller) withSchema() sale {
+	const decimal = `"bytes","name":"org.apache.kafka.connect.data.Decimal","parameters":{"scale":"%d","connect.decimal.precision":"12"}`
+	types := [][2]string{
+		{`"int32"`, "5"}, {`"int64"`, "6"}, {`"double"`, "0.25"}, {`"string"`, `"8"`},
+		{fmt.Sprintf(decimal, 2), "1.25"}, {fmt.Sprintf(decimal, 4), "1.0625"},
+	}
 	chosen := types[s.IntN(len(types))]
-	made.numbers["b"] = strings.Trim(chosen[1], `"`)
-	const envelope = `{"schema":{"type":"struct","fields":[{"field":"b","type":%q}]},"payload":{"b":%s}}`
-	made.Value = fmt.Appendf(nil, envelope, chosen[0], chosen[1])
-	return made
+	field := s.oneOf("a", "a", "id", "o.x")
+	name := s.oneOf(field, strings.ToUpper(field))
+	const envelope = `{"schema":{"type":"struct","fields":[{"field":%q,"type":%s}]},"payload":{%[1]q:%[3]s}}`
+	record := &kgo.Record{Key: fmt.Append(nil, "k", s.IntN(6)), Value: fmt.Appendf(nil, envelope, name, chosen[0], chosen[1])}
+	return sale{Record: record, numbers: map[string]string{field: chosen[1]}}
 }
 
-// storedVersion is what a metadata file says of its table.
+// numberOf returns the number in JSON text or in a row's cell, or nil. A column that a schema has made a string has numbers as text.
+func numberOf(value any) *big.Rat {
+	text := strings.Trim(fmt.Sprint(value), `"`)
+	switch value := value.(type) {
+	case float64:
+		text = strconv.FormatFloat(value, 'f', -1, 64)
+	case *big.Float:
+		text = value.Text('f', 4)
+	}
+	number, _ := new(big.Rat).SetString(text)
+	return number
+}
+
+// aggregate returns the sum and the count of the numbers among some values.
+func aggregate(values []any) string {
+	var sum big.Rat
+	count := 0
+	for _, value := range values {
+		if number := numberOf(value); number != nil {
+			sum.Add(&sum, number)
+			count++
+		}
+	}
+	return fmt.Sprintf("sum %s, count %d", sum.FloatString(4), count)
+}
+
+// cellOf returns what SQL returns for a field, whose column has the name of any spelling and form.
+func cellOf(row tablerows.Row, field string) any {
+	outer, inner, isNested := strings.Cut(field, ".")
+	for name, value := range row {
+		if strings.EqualFold(name, strings.ReplaceAll(field, ".", "_")) {
+			return value
+		}
+		if nested, isStruct := value.(tablerows.Row); isStruct && isNested && strings.EqualFold(name, outer) {
+			return cellOf(nested, inner)
+		}
+	}
+	return nil
+}
+
+// storedVersion is what a metadata file records about its table.
 type storedVersion struct {
 	Properties map[string]string `json:"properties"`
 	Progress   struct {
@@ -89,33 +170,8 @@ type storedVersion struct {
 	} `json:"cpnode-progress"`
 }
 
-func (v *storedVersion) names(field string) bool {
-	isUndecoded := strings.Contains(v.Properties["cpnode.missed.cure"], "some records are not decoded")
-	return isUndecoded || slices.ContainsFunc(strings.Split(v.Properties["cpnode.missed.fields"], ", "), func(name string) bool {
-		return name == field || strings.HasSuffix(field, "."+name)
-	})
-}
-
-func addNumber(t require.TestingT, sum *big.Rat, value any) {
-	if list, isList := value.([]any); isList {
-		for _, item := range list {
-			addNumber(t, sum, item)
-		}
-		return
-	}
-	text := strings.Trim(fmt.Sprint(value), `"[]`)
-	if f, isDouble := value.(float64); isDouble {
-		text = strconv.FormatFloat(f, 'f', -1, 64)
-	}
-	if value != nil {
-		number, isNumber := new(big.Rat).SetString(text)
-		require.True(t, isNumber, text)
-		sum.Add(sum, number)
-	}
-}
-
-// checkSums reports whether the version has missed rows.
-func checkSums(t *testbed.Bed, folder *tablerows.Folder, path string, sales []sale, isKeyed bool) bool {
+// checkVersion compares the snapshot of a metadata file with the records up to the snapshot's offsets.
+func (s *seller) checkVersion(t *testbed.Bed, folder *tablerows.Folder, path string, sales []sale) {
 	content, err := folder.Read(t.Context(), path)
 	require.NoError(t, err)
 	text, err := tablerows.Decompressed(path, content)
@@ -128,38 +184,39 @@ func checkSums(t *testbed.Bed, folder *tablerows.Folder, path string, sales []sa
 	require.NoError(t, err)
 
 	kept := map[string]sale{}
-	for i, s := range sales {
-		identity := fmt.Sprint(i)
-		if isKeyed {
-			identity = string(s.Key)
+	flawed := 0
+	for i, made := range sales {
+		if made.Offset >= version.Progress.Offsets[made.Partition] {
+			continue
 		}
-		if s.Offset < version.Progress.Offsets[s.Partition] {
-			kept[identity] = s
+		identity := fmt.Sprint(i)
+		if s.isKeyed {
+			identity = string(made.Key)
+		}
+		kept[identity] = made
+		if s.isKeyed && made.Value == nil {
+			delete(kept, identity)
+		}
+		if made.isFlawed {
+			flawed++
 		}
 	}
-	hasMissed := version.Properties["cpnode.missed.rows"] != ""
-	for _, field := range summed {
-		var want, got big.Rat
-		for _, s := range kept {
-			if number, has := s.numbers[field]; has {
-				addNumber(t, &want, number)
-			}
+	require.Len(t, rows, len(kept), path)
+	for _, field := range s.fields {
+		var want, got []any
+		for _, made := range kept {
+			want = append(want, made.numbers[field])
 		}
 		for _, row := range rows {
-			value := row[field]
-			if inner, isStruct := row["o"].(map[string]any); isStruct && field == "o.x" {
-				value = inner["x"]
-			}
-			addNumber(t, &got, value)
+			got = append(got, cellOf(row, field))
 		}
-		isExplained := hasMissed && version.names(field)
-		require.True(t, want.Cmp(&got) == 0 || isExplained, "%s: the sum of %s is %s instead of %s, with %v",
-			path, field, got.FloatString(3), want.FloatString(3), version.Properties)
+		require.Equal(t, aggregate(want), aggregate(got), "%s in %s, with %v", field, path, metadata.Schema().Types())
 	}
-	return hasMissed
+	reported, _ := strconv.Atoi(version.Properties["cpnode.missed.rows"])
+	require.LessOrEqual(t, reported, flawed, "%s reports intact records: %v", path, version.Properties)
 }
 
-func TestEachSumOfATableIsRightOrTheTableSaysSo(t *testing.T) {
+func TestEverySnapshotOfATableHasTheSumsAndCountsOfItsRecords(t *testing.T) {
 	seeds := uint64(60)
 	if testing.Short() {
 		seeds = 2
@@ -174,7 +231,10 @@ func TestEachSumOfATableIsRightOrTheTableSaysSo(t *testing.T) {
 func sellAndSum(t *testbed.Bed, s *seller) {
 	n := startJSONTable(t, s.isKeyed)
 	client := kafkaClient(t, n.Server)
-	var sales []sale
+	sales := []sale{s.first()}
+	sales[0].Key = []byte("first") // no later record replaces the large integer
+	n.produce(client, sales[0].Record)
+	n.commit()
 	for range 8 {
 		var records []*kgo.Record
 		for range 1 + s.IntN(3) {
@@ -196,9 +256,7 @@ func sellAndSum(t *testbed.Bed, s *seller) {
 	}))
 	paths = slices.DeleteFunc(paths, func(path string) bool { return !strings.HasSuffix(path, ".json") })
 	require.Greater(t, len(paths), 2)
-	hasOnlyNumbers := len(s.numbers) == 6 && !s.hasSchemas && !s.hasMalformed
 	for _, path := range paths {
-		hasMissed := checkSums(t, folder, path, sales, s.isKeyed)
-		require.False(t, hasMissed && hasOnlyNumbers, "%s: whole numbers and fractions miss no column", path)
+		s.checkVersion(t, folder, path, sales)
 	}
 }

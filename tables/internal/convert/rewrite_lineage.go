@@ -36,8 +36,10 @@ func (w *rewriter) newLineageCopier(f *storedFile, stored *datum.Type) (_ *linea
 // beginRow must be called before a stored row is copied. isDecoded means that the copy decodes the row's raw record value.
 func (c *lineageCopier) beginRow(row *datum.Value, isDecoded bool) {
 	c.isChanged = isDecoded || (len(c.w.changing) > 0 && hasValueIn(c.w.changing, c.stored, row))
-	c.kafka = row.Items[columns.Kafka].Items
-	c.before = append(c.before[:0], c.kafka...)
+	// The fields move out of the row's arena, which the copy may reset.
+	c.before = append(c.before[:0], row.Items[columns.Kafka].Items...)
+	c.kafka = append(c.kafka[:0], c.before...)
+	row.Items[columns.Kafka].Items = c.kafka
 }
 
 // endRow must be called after the row at a position has been copied, and adds the row's lineage to the row group.

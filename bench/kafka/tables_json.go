@@ -18,11 +18,7 @@ func tablesJSON(ctx context.Context, r *run) error {
 		return err
 	}
 	return r.onLake(ctx, func(ctx context.Context, l *lake) error {
-		asJSON := func(n int64) []byte {
-			const frameBytes = 5
-			text, _ := schema.Decode(l.orders.value(n)[frameBytes:], nil) // a tombstone in its place would fail the count of bytes below
-			return text
-		}
+		asJSON := func(n int64) []byte { return l.orderAsJSON(schema, n) }
 		avro, err := l.convertOrders(ctx, total, l.orders.value, "bytes")
 		if err != nil {
 			return err
@@ -37,6 +33,13 @@ func tablesJSON(ctx context.Context, r *run) error {
 		r.compare(pair{plain.rate, avro.rate, " MB/s", "the same records in Avro"}.held("a backlog of plain JSON", atLeast, 0.5))
 		return nil
 	}, noMerging...)
+}
+
+// orderAsJSON returns the nth order as plain JSON. schema is the parsed orderSchema.
+func (l *lake) orderAsJSON(schema *format.Schema, n int64) []byte {
+	const frameBytes = 5
+	text, _ := schema.Decode(l.orders.value(n)[frameBytes:], nil) // every order fits the schema
+	return text
 }
 
 func (l *lake) convertOrders(ctx context.Context, megabytes float64, value func(int64) []byte, tableFormat string) (conversion, error) {

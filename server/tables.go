@@ -99,7 +99,7 @@ func (h *host) startConverter(plane tablePlane, name string, clusterID func() st
 		Plane: convertersOnly{plane, h.health.Converts},
 		Store: *h.tableStore, Broker: name, Dial: h.dialForTables, ClusterID: clusterID, Lineage: lineage, Registry: openRegistry,
 		DefaultMaxLag: h.config.Kafka.TableMaxLag, SnapshotRetention: h.snapshotRetention(), Logger: h.logger, Registerer: h.registry,
-		CheckStore: guard.check, Produced: h.produceRequests,
+		CheckStore: guard.check, Produced: h.produceRequests, WideningFiles: tableoverride.Of(&h.config).WideningFiles,
 	}).Run)
 	return nil
 }

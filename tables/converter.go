@@ -54,8 +54,10 @@ type Config struct {
 	// DefaultMaxLag replaces the default of table.max.lag.ms, unless DefaultMaxLag is 0.
 	DefaultMaxLag     time.Duration
 	SnapshotRetention time.Duration
-	Logger            *slog.Logger
-	Registerer        prometheus.Registerer
+	// WideningFiles limits the files that one pass of a widening examines, unless WideningFiles is 0.
+	WideningFiles int
+	Logger        *slog.Logger
+	Registerer    prometheus.Registerer
 }
 
 // Converter converts topics to tables on one broker, with a follower for each table.

@@ -28,6 +28,13 @@ var tableBugs = []mutation.Row{
 		"	horizon.Floor = lineage.Floor\n", "", withoutSoleWriterCheck(workload("tables", "restore-stale", tables.FileGone))},
 	{"tables: file of a held backup deleted", "server/tables.go",
 		"holds.Limit(horizon.Before,", "holds[:0].Limit(horizon.Before,", workload("tables", "restore-backup", tables.FileGone)},
+	{"tables: a split is committed", "tables/follower_splits.go",
+		"	case t.OneColumnPerField:\n		return joins", "	case t.OneColumnPerField:\n		return nil",
+		simulatedTables("widening", "a split is committed")},
+	{"tables: retention passes a waiting table", "ops/tables_waits.go",
+		"w.isLimited && nowMs >= timeAfter(max(appendedAt, w.enabledAt), tableWaitMs)",
+		"nowMs >= timeAfter(max(appendedAt, w.enabledAt), tableWaitMs/86_400)", // a day is a second
+		simulatedTables("widening,retention", "a table has missed records")},
 	{"tables v3: a vector loses an earlier delete", "tables/internal/datafile/vector.go",
 		"	return &Positions{words: bitmap.ToDense(), count: count}, nil",
 		"	bitmap.Remove(bitmap.Minimum())\n	return &Positions{words: bitmap.ToDense(), count: count - 1}, nil",
@@ -40,8 +47,11 @@ var tableBugs = []mutation.Row{
 }
 
 // simulatedV3 finds a bug with the simulator's seeds that have version 3 tables and these features.
-func simulatedV3(features, says string) tool {
-	return tool{simulator, []string{"--brokers", "--with", "iceberg-v3," + features, "--seed", "1", "--for", "10m", "--tries", "0"}, says}
+func simulatedV3(features, says string) tool { return simulatedTables("iceberg-v3,"+features, says) }
+
+// simulatedTables finds a bug with the simulator's seeds that have these features.
+func simulatedTables(features, says string) tool {
+	return tool{simulator, []string{"--brokers", "--with", features, "--seed", "1", "--for", "10m", "--tries", "0"}, says}
 }
 
 // withoutOffsetCheck accepts a commit whose ranges begin below the table's offsets.

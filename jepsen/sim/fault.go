@@ -61,6 +61,7 @@ const (
 	KillInCommit  Kind = "kill in commit" // while the commit of an object that it has uploaded is in flight
 	StopInCommit  Kind = "stop in commit" // the same with a proper stop, but without a drain
 	CutInCommit   Kind = "cut in commit"  // or it hears nothing from then on
+	KillWidening  Kind = "kill widening"  // kill -9 of the broker that is widening a table's columns
 	Firewall      Kind = "firewall"       // connections between machines are reset and refused, as if a process had ended
 	Fence         Kind = "fence"          // fence-broker for a running broker
 	QuickRestart  Kind = "quick restart"  // kill -9, and a report of the crash that arrives after the restart

@@ -67,7 +67,7 @@ func (m *machine) applyMixed(c *server.Config) {
 	c.StoreProbeInterval = 2 * time.Second
 	c.RestoreClusterID = m.cluster.lostCluster()
 	tableoverride.Set(c, tableoverride.Values{
-		StoreURL: tableStoreURL(m.bucket.Load().Bucket()), SnapshotRetention: snapshotRetention,
+		StoreURL: tableStoreURL(m.bucket.Load().Bucket()), SnapshotRetention: snapshotRetention, WideningFiles: 1 + int(s.Seed%3),
 	})
 	if m.isNode {
 		c.Node.ClockSettle = 0 // no clock is wrong here, and a dropped table could wait an hour for proof of that

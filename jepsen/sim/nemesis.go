@@ -111,6 +111,8 @@ func (n *nemesis) carryOut(ctx context.Context, f Fault) bool {
 		at.skew.Add(-int64(ms(f.Arg)))
 	case KillInCommit, StopInCommit, CutInCommit:
 		return n.interruptCommit(ctx, at, f)
+	case KillWidening:
+		return n.killInWidening(ctx, f)
 	case Firewall:
 		n.reject(ctx, at, f)
 	case Fence:

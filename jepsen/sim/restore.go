@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/archive"
+	"github.com/cpnode/cpnode/jepsen/sim/mix"
 	"github.com/cpnode/cpnode/jepsen/sim/simbucket"
 	"github.com/cpnode/cpnode/test/framework/must"
 )
@@ -37,6 +38,10 @@ func (l *mixedLoad) restore(ctx context.Context) {
 		must.Hold(newestEntry(ctx, source) >= mark, "bucket %s lacks entry %d", source.Name(), mark)
 	})
 	must.Sleep(ctx, ms(random.Int64N(1500)))
+	if l.scenario.Mix.Has(mix.Widening) && l.awaitWidening(ctx) != nil {
+		must.Sleep(ctx, quickly) // the archive gets the first pass
+	}
+	lostAt := time.Now()
 	l.loseAll(ctx, source)
 	l.clients.Stop()
 	if random.IntN(2) == 0 {
@@ -46,6 +51,9 @@ func (l *mixedLoad) restore(ctx context.Context) {
 	}
 	l.rebuilt()
 	within(ctx, mendWithin, "the cluster is not restored", l.allReady)
+	if t := l.wideningTable(ctx); t != nil && t.CommittedAt <= lostAt.UnixMilli() {
+		l.reach(restoredInWidening)
+	}
 	if l.mirror != nil {
 		l.awaitMirrorsEnd()
 	}

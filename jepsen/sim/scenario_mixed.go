@@ -54,6 +54,9 @@ func GenerateMixed(seed uint64, with ...mix.Feature) *Scenario {
 	if s.Mix.Has(mix.UnknownCommits) {
 		s.provokeUnknownCommits(r)
 	}
+	if s.Mix.Has(mix.Widening) {
+		s.Faults = append(s.Faults, s.mixedFault(r, KillWidening), s.mixedFault(r, KillWidening))
+	}
 	kinds := mixedKinds
 	if s.Diskless > 0 {
 		kinds = slices.Concat(kinds, disklessKinds)

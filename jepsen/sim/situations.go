@@ -102,7 +102,7 @@ func Situations() []string {
 		repairedByLeader, repairedOnRead, repairedByNextLeader, repairOvertaken, inaccessibleListed, storeFaultIgnored, unreadableGivenUp,
 		leadershipHandedOver, stoppedWithoutBucket, stoppedWithoutPlane,
 		renamedInGlue, erasureAwaitsGlue, drilledBesideGlue, glueTakenOver,
-		moveRejected, moveBehindInline, moveOvertaken, fencedFalsely, deletedDuringHold, rolledBack,
+		moveRejected, moveBehindInline, moveOvertaken, fencedFalsely, deletedDuringHold, rolledBack, killedInWidening, restoredInWidening,
 	}
 	for _, symptom := range symptomsOfCorruption {
 		all = append(all, repairedSymptom(symptom))

@@ -12,6 +12,8 @@ type Values struct {
 	StoreURL string
 	// SnapshotRetention replaces the day for which snapshots are kept.
 	SnapshotRetention time.Duration
+	// WideningFiles replaces the number of files that one pass of a widening examines.
+	WideningFiles int
 	// GlueTransport carries the requests to AWS Glue, which are then signed with test credentials.
 	GlueTransport http.RoundTripper
 }

@@ -26,7 +26,7 @@ const (
 )
 
 const (
-	// lastShape is the newest schema. Shape 1 widens the amount and adds a field, and shape 2 gives the amount a fraction, which splits
+	// lastShape is the newest schema. Shape 1 widens the amount and adds a field, and shape 2 gives the amount a fraction, which widens
 	// its column.
 	lastShape = 2
 	persons   = 8
@@ -42,6 +42,7 @@ type document struct {
 	amount float64
 	tags   []any
 	time   time.Time
+	gauges object
 	// isRespelled means that the record has Price instead of price.
 	isRespelled bool
 	// These are for Debezium.
@@ -60,6 +61,9 @@ func (a *actor) newDocument(t *topic) *document {
 		d.tags = append(d.tags, fmt.Sprint("tag-", i))
 	}
 	d.isRespelled = t.Respelled && a.chance(30)
+	if t.TableMode != "" && a.plan.Has(Widening) {
+		d.gauges = a.drawGauges(d.time)
+	}
 	if t.Format == Debezium {
 		d.isDeletion = a.chance(10)
 		d.omitsNote = a.chance(15)
@@ -74,6 +78,7 @@ func (d *document) fields() map[string]any {
 	fields := map[string]any{
 		"person": d.person, "note": d.note, "amount": d.amount, "tags": d.tags, "place": map[string]any{"owner": d.person},
 	}
+	maps.Copy(fields, d.gauges)
 	if d.shape > 0 {
 		fields["paid"] = d.amount > 500
 	}

@@ -37,6 +37,7 @@ const (
 	Upserts        Feature = "upserts"
 	Rewrites       Feature = "rewrites"
 	Erasures       Feature = "erasures"
+	Widening       Feature = "widening"   // of one column after another
 	IcebergV3      Feature = "iceberg-v3" // the format version of all tables
 	Glue           Feature = "glue"       // the tables are published to a fake of AWS Glue
 	Backups        Feature = "backups"    // with holds on their objects
@@ -70,7 +71,7 @@ var percentages = []struct {
 	{Registry, 15}, {Tables, 22}, {Upserts, 22}, {Rewrites, 40}, {Erasures, 40}, {Mirror, 22}, {Restore, 25},
 	{Copiers, 18}, {GroupMembers, 20}, {ShareMembers, 18}, {Damage, 50}, {OffsetsFeed, 25}, {StreamsGroups, 12},
 	{ReplacedMembers, 40}, {PendingOffsets, 40}, {UnknownCommits, 20}, {IdlePartitions, 30}, {CleanShutdown, 35}, {GiveUp, 30},
-	{IcebergV3, 50}, {Glue, 40}, {Fencing, 15}, {Backups, 25}, {Rollback, 12},
+	{IcebergV3, 50}, {Glue, 40}, {Fencing, 15}, {Backups, 25}, {Rollback, 12}, {Widening, 40},
 }
 
 // Features returns all that there are.
@@ -143,12 +144,13 @@ func (p *Plan) resolve(asked []Feature) {
 	hasTable := p.Has(Tables) || p.Has(Upserts)
 	switch {
 	case hasTable:
-	case slices.Contains(asked, Rewrites) || slices.Contains(asked, Erasures), slices.Contains(asked, Glue):
+	case slices.Contains(asked, Rewrites) || slices.Contains(asked, Erasures), slices.Contains(asked, Glue),
+		slices.Contains(asked, Widening):
 		p.Features = append(p.Features, Tables)
 	case slices.Contains(asked, IcebergV3):
 		p.Features = append(p.Features, Upserts)
 	default:
-		p.drop(Rewrites, Erasures, IcebergV3, Glue)
+		p.drop(Rewrites, Erasures, IcebergV3, Glue, Widening)
 	}
 	switch {
 	case p.Has(Mirror):
@@ -197,6 +199,9 @@ func (p *Plan) drawTopic(r *rand.Rand, number int) Topic {
 	case gets(Tables, 1):
 		t.TableMode = topicconfig.ModeAppend
 		t.Format = oneOf(r, PlainJSON, PlainJSON, Avro, Connect)
+	}
+	if p.Has(Widening) { // only plain JSON has gauges
+		t.Format = PlainJSON
 	}
 	t.IsV3 = t.TableMode != "" && p.Has(IcebergV3)
 	// A table would miss the deleted records, and the check of a size limit must know where rows begin.

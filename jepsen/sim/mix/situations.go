@@ -43,7 +43,7 @@ var (
 	keptLargeValue    = situation("an update leaves out a large value")
 	rewrittenTable    = situation("a table is rewritten")
 	declaredByRewrite = situation("a rewrite applies declared types")
-	reportedSpelling  = situation("a table reports another spelling of a field")
+	comparedWidening  = situation("a version in the middle of a widening is compared with its topic")
 	reportedGap       = situation("a table reports a gap")
 	purgedErasure     = situation("the files with erased rows are deleted")
 	repairedTable     = situation("a table loses its current metadata")

@@ -37,6 +37,7 @@ func (l *ledger) compareTable(t *table, v version) {
 		}
 	}
 	c.compareWrites()
+	c.checkOneColumnPerField()
 	c.checkMissed()
 	if t.IsV3 {
 		c.checkLineage()
@@ -193,7 +194,7 @@ func (c *comparison) compareRow(w *write, row tablerows.Row, key *keyHistory) {
 	}
 	got := object{}
 	for column, value := range row {
-		if field, _ := fieldOf(column); field != "" && !isNull(value) {
+		if field, isSecond := fieldOf(column); field != "" && !isSecond && !isNull(value) {
 			got[field] = value
 		}
 	}

@@ -48,7 +48,10 @@ func (c *comparison) checkLineage() {
 		if seen.mayGoBack {
 			converted.idBlock = lineage.RowID >> idBlockBits
 		}
-		if earlier, isKnown := seen.rows[converted]; isKnown && earlier != lineage {
+		earlier, isKnown := seen.rows[converted]
+		// The rewrite that applies the declared types changes the row, and so renews its sequence number.
+		isRenewed := c.table.Declared == DeclaredLater && w.document != nil && earlier.RowID == lineage.RowID
+		if isKnown && earlier != lineage && !isRenewed {
 			c.fail("an unchanged row has lost its lineage", "%s has had %+v and %+v", w, earlier, lineage)
 		}
 		seen.rows[converted] = lineage

@@ -13,68 +13,32 @@ import (
 
 // The causes of missed rows that the clients bring about.
 const (
-	causeSplit    = "split"
-	causeSpelling = "spelling"
-	causeInexact  = "inexact"
-	causeDropped  = "dropped"
-	causeGap      = "gap"
+	causeInexact = "inexact"
+	causeDropped = "dropped"
+	causeGap     = "gap"
 )
-
-// secondColumnCauses has the fields that can get a second column.
-var secondColumnCauses = map[string]string{"amount": causeSplit, "price": causeSpelling}
 
 func hasCause(missed store.TableMissed, cause string) bool {
 	return slices.ContainsFunc(missed.Fields, func(f store.TableMissedField) bool { return f.Cause == cause })
 }
 
-// checkMissed demands that a version reports missed rows only for a cause that its records have given, and reports all rows that a query
-// misses.
+// checkMissed demands that a version reports missed rows only for a cause that its records have given.
 func (c *comparison) checkMissed() {
 	missed := c.version.Missed
 	isUnexplained := func(f store.TableMissedField) bool { return !c.mayReport(f) }
 	if slices.ContainsFunc(missed.Fields, isUnexplained) || (missed.Rows > 0 && len(missed.Fields) == 0) {
 		c.fail("a table reports missed rows without a cause", "%+v", missed)
 	}
-	for field, cause := range secondColumnCauses {
-		first, second := c.countValues(field)
-		if first > 0 && second > 0 && (missed.Rows < second || !hasCause(missed, cause)) {
-			c.fail("a table does not report its missed rows", "%d rows have %s in a second column; the report is %+v",
-				second, field, missed)
-		}
-	}
-	if hasCause(missed, causeSpelling) {
-		c.observer.Reach(reportedSpelling)
-	}
 }
 
 func (c *comparison) mayReport(f store.TableMissedField) bool {
 	switch f.Cause {
-	case causeSplit:
-		return f.Name == "amount" && c.table.shape.Load() == lastShape
-	case causeSpelling:
-		return c.table.Respelled && !c.table.mustHaveDeclaredTypes(c.version)
 	case causeInexact: // an update has omitted the note, and no earlier row had the note
 		return f.Name == "note" && c.table.Format == Debezium
 	case causeDropped: // an event of the first shape follows an event of a later shape
 		return f.Name == "paid" && c.table.Format == Debezium && c.table.shape.Load() > 0
 	}
 	return false
-}
-
-// countValues counts the rows that have a field in its first column, and the rows that have the field in another column.
-func (c *comparison) countValues(field string) (first, second int64) {
-	for _, row := range c.version.rows {
-		for column, value := range row {
-			switch own, isSecond := fieldOf(column); {
-			case own != field || isNull(value):
-			case isSecond:
-				second++
-			default:
-				first++
-			}
-		}
-	}
-	return first, second
 }
 
 // overtakeTable deletes the records of a new topic right after writing them, so that the topic's table has no time to read some records.

@@ -26,7 +26,7 @@ const (
 
 func (t *Topic) hasDeclarableFields() bool { return t.Declared != "" || t.Respelled }
 
-// price always has a fraction, so that an inferred column is never split.
+// price always has a fraction, so that an inferred column never widens.
 func (d *document) price() float64 { return d.amount + 0.25 }
 
 // plainRecord returns the fields of a record of plain JSON.

@@ -30,7 +30,8 @@ type table struct {
 // version is what an engine has found in a table.
 type version struct {
 	*ops.DescribeTableResponse
-	rows []tablerows.Row
+	metadata *tablerows.Metadata
+	rows     []tablerows.Row
 }
 
 func (a *actor) describeTable(ctx context.Context, t *table) *ops.DescribeTableResponse {
@@ -60,7 +61,8 @@ func (a *actor) query(ctx context.Context, t *table) version {
 	must.Hold(v.Version > 0 && time.Since(asked) < time.Second, "no version is known to be current")
 	err := must.Try(func() {
 		folder := FolderOf(a.site.Objects, v.Folder)
-		v.rows = must.Get(folder.Rows(ctx, CheckFiles(ctx, folder, v.Metadata)))
+		v.metadata = CheckFiles(ctx, folder, v.Metadata)
+		v.rows = must.Get(folder.Rows(ctx, v.metadata))
 	})
 	if err != nil && ctx.Err() == nil {
 		a.observer.Fail("a table cannot be read: version %d of %s: %v", v.Version, t.Name, err)
@@ -72,7 +74,11 @@ func (a *actor) query(ctx context.Context, t *table) version {
 // watchTable reads some versions of a table. They are compared with the ledger in the end, when all transactions have their outcome.
 func (a *actor) watchTable(ctx context.Context, t *table) {
 	var versions []version
-	for a.goesOn(5 * time.Second) {
+	interval := 5 * time.Second
+	if a.plan.Has(Widening) { // the versions in the middle of a widening are short-lived
+		interval = time.Second
+	}
+	for a.goesOn(interval) {
 		_ = attempt(ctx, func(ctx context.Context) { versions = append(versions, a.query(ctx, t)) }) // only what it has read is checked
 	}
 	<-a.settled.Done()

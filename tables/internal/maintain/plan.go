@@ -50,6 +50,8 @@ type Rules struct {
 	// RedoBelow is the sequence number below which files are waiting for a rewrite or an erasure. Such files must not be merged, because
 	// the merged file would get a newer sequence number and be skipped by the task.
 	RedoBelow int64
+	// WideningFiles limits the files that one pass of a widening examines. The default is maxMergedFiles.
+	WideningFiles int
 	// IsMetadataStale means that the table needs a new metadata file, even if no other file changes.
 	IsMetadataStale bool
 }

@@ -53,7 +53,7 @@ type Filter func(context.Context, *iceberg.DataFile) (bool, error)
 func Widen(ctx context.Context, job *Job, at *iceberg.Widening, isAffected Filter, replace Replacer) (Result, error) {
 	p := newRedoPass(job)
 	p.RedoBelow = at.Below
-	candidates, areAll, err := NextCandidates(ctx, &p.Job, at.After, maxMergedFiles)
+	candidates, areAll, err := NextCandidates(ctx, &p.Job, at.After, cmp.Or(p.WideningFiles, maxMergedFiles))
 	if err != nil {
 		return Result{}, err
 	}

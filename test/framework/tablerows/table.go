@@ -37,6 +37,8 @@ type Metadata struct {
 	Schemas       []Type     `json:"schemas"`
 	SchemaID      int        `json:"current-schema-id"`
 	Snapshots     []Snapshot `json:"snapshots"`
+
+	Properties map[string]string `json:"properties"`
 }
 
 // Snapshot is the state of a table after one commit.

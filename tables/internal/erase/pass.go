@@ -1,7 +1,6 @@
 package erase
 
 import (
-	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -61,7 +60,7 @@ func (s *Search) Pass(ctx context.Context, job *maintain.Job, at *iceberg.Search
 // searchCurrent searches the next current files, and adds their matches to found, up to as many as one pass can remove. at.TakesDeleted is
 // set if the search may have missed earlier versions of a matching row, so that all deleted rows must be removed too.
 func (s *Search) searchCurrent(ctx context.Context, job *maintain.Job, at *iceberg.Search, found *maintain.Erasure, until time.Time) error {
-	candidates, areAll, err := nextCandidates(ctx, job, at.After)
+	candidates, areAll, err := maintain.NextCandidates(ctx, job, at.After, maxCandidates)
 	if err == nil && s.schema.IsKeyed {
 		err = addDeletes(ctx, job, candidates)
 	}
@@ -79,7 +78,7 @@ func (s *Search) searchCurrent(ctx context.Context, job *maintain.Job, at *icebe
 		}
 		for i, c := range some {
 			// If the pass is full, stop before at.After moves past this file, so that the next pass searches the file again.
-			if matches[i].rows.Len() > 0 && !found.Add(&job.Rules, c.manifest, &c.File, matches[i].rows) {
+			if matches[i].rows.Len() > 0 && !found.Add(&job.Rules, c.Manifest, &c.File, matches[i].rows) {
 				return nil
 			}
 			at.TakesDeleted = at.TakesDeleted || matches[i].hasOtherVersions
@@ -93,14 +92,8 @@ func (s *Search) searchCurrent(ctx context.Context, job *maintain.Job, at *icebe
 	return nil
 }
 
-// candidate is an unsearched current file.
-type candidate struct {
-	iceberg.Entry // without the statistics of its file
-	manifest      *iceberg.Manifest
-}
-
 // addDeletes attaches the delete files to the candidates of an upsert table. Delete files are listed in separate manifests.
-func addDeletes(ctx context.Context, job *maintain.Job, candidates []candidate) error {
+func addDeletes(ctx context.Context, job *maintain.Job, candidates []maintain.Candidate) error {
 	files, err := job.Folder.ReadFiles(ctx, job.Table)
 	deletes := map[string]*iceberg.Entry{}
 	for _, e := range files {
@@ -110,33 +103,4 @@ func addDeletes(ctx context.Context, job *maintain.Job, candidates []candidate) 
 		candidates[i].Deletes = deletes[candidates[i].File.Path]
 	}
 	return err
-}
-
-// nextCandidates returns the next files to search, in path order after the given path. areAll means that no other files remain. Path order
-// does not change when maintenance moves files to other manifests. Only files that existed when the erasure began, with a sequence number
-// below job.RedoBelow, are candidates.
-func nextCandidates(ctx context.Context, job *maintain.Job, after string) (candidates []candidate, areAll bool, _ error) {
-	areAll = true
-	for _, m := range job.Table.Live() {
-		if !m.HasData() || m.MinSequenceNumber >= job.RedoBelow {
-			continue
-		}
-		entries, err := job.Folder.ReadManifest(ctx, &m)
-		if err != nil {
-			return nil, false, err
-		}
-		for _, e := range entries {
-			if e.SequenceNumber < job.RedoBelow && e.File.Path > after {
-				// Drop the column statistics, which the search does not need.
-				e.File = iceberg.DataFile{Path: e.File.Path, Rows: e.File.Rows, Bytes: e.File.Bytes}
-				candidates = append(candidates, candidate{e, &m})
-			}
-		}
-		slices.SortFunc(candidates, func(a, b candidate) int { return cmp.Compare(a.File.Path, b.File.Path) })
-		if len(candidates) > maxCandidates {
-			candidates = candidates[:maxCandidates]
-			areAll = false
-		}
-	}
-	return candidates, areAll, nil
 }

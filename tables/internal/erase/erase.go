@@ -309,5 +309,10 @@ func (s *Search) match(f *datum.Field, v *datum.Value, digests map[Digest]ends, 
 		tryWithNames(rowkey.WithNames(f.Type, v))
 	case f.Type.Kind == datum.Decimal:
 		try([]byte(datum.TextOf(f.Type, v)))
+	// The column may have widened from a date or a local timestamp since the request.
+	case f.Type.Kind == datum.Timestamp || f.Type.Kind == datum.TimestampTZ:
+		local := datum.TextOf(datum.Of(datum.Timestamp), v)
+		try([]byte(local))
+		try([]byte(strings.TrimSuffix(local, "T00:00:00")))
 	}
 }

@@ -3,6 +3,7 @@ package columns
 import (
 	"math"
 	"slices"
+	"strings"
 
 	"github.com/cpnode/cpnode/internal/kafka/datum"
 	"github.com/cpnode/cpnode/tables/internal/declared"
@@ -87,7 +88,8 @@ func isFractionalForm(whole, fractional *datum.Type) bool {
 // isSeparate reports whether the spellings of the field at a path are known to be different fields.
 func (s *Schema) StoredJoins(checkedID int, isSeparate func(path string) bool) []*Join {
 	return s.Root.findJoins("", func(parent *Column, prefix string) (joins []*Join) {
-		for _, members := range parent.fieldsWithSpellings(func(name string) bool { return isSeparate(prefix + name) }) {
+		isInKey := strings.HasPrefix(prefix, "_kafka.") // nothing records whether a key's schema has had both spellings
+		for _, members := range parent.fieldsWithSpellings(func(name string) bool { return isInKey || isSeparate(prefix+name) }) {
 			isUnchecked := slices.ContainsFunc(members, func(c *Column) bool { return c.ID > checkedID })
 			// Only a requested rewrite applies a declaration, because a declared type may reject values.
 			hasDeclaration := slices.ContainsFunc(members, func(c *Column) bool { return c.AnySpelling || c.IsDeclared() })

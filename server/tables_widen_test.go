@@ -15,6 +15,8 @@ import (
 
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/server"
+	"github.com/cpnode/cpnode/server/tableoverride"
 	"github.com/cpnode/cpnode/test/framework/tablerows"
 	"github.com/cpnode/cpnode/test/framework/testbed"
 )
@@ -118,21 +120,28 @@ func TestAWideningKeepsEveryValue(t *testing.T) {
 	}
 }
 
-// manyDays gives a table more files than one pass examines: one file for each day.
-const manyDays = 1100
+// manyDays is the number of files that fillDays adds: one file for each day.
+const manyDays = 12
 
-// fillDays adds a row for each of manyDays, with the amount 1 in every hundredth row.
+// fillDays adds a row for each of manyDays, with the amount 1 in every third row.
 func (n *tableNode) fillDays() *ops.DescribeTableResponse {
 	var records []*kgo.Record
 	for day := range manyDays {
 		value := `{"id": 1}`
-		if day%100 == 0 {
+		if day%3 == 0 {
 			value = `{"id": 1, "amount": 1}`
 		}
 		records = append(records, &kgo.Record{Timestamp: time.Unix(int64(day+1)*86400, 0), Value: []byte(value)})
 	}
 	n.produce(kafkaClient(n.Bed, n.Server), records...)
 	return n.await(func(t *ops.DescribeTableResponse) bool { return t.Totals.Rows == manyDays })
+}
+
+// startSlowlyWideningTable starts a table of plain JSON whose widenings examine two files in each pass.
+func startSlowlyWideningTable(t *testbed.Bed) *tableNode {
+	n := startTableNode(t, func(c *server.Config) { tableoverride.Set(c, tableoverride.Values{WideningFiles: 2}) })
+	n.configure("table.format", "json")
+	return n
 }
 
 func sumOf(rows []tablerows.Row, name string) (sum float64) {
@@ -149,17 +158,18 @@ func sumOf(rows []tablerows.Row, name string) (sum float64) {
 
 func TestAWideningTakesSeveralPassesAndRewritesOnlyFilesWithValues(t *testing.T) {
 	testbed.Run(t, func(t *testbed.Bed) {
-		n := startJSONTable(t, false)
+		n := startSlowlyWideningTable(t)
 		n.fillDays()
 		n.commit(`{"amount": 0.5}`)
 		var rewritten int
-		var kinds []string
+		var kinds, progress []string
 		n.eachVersion(func(metadata *tablerows.Metadata, rows []tablerows.Row) {
 			if len(rows) < manyDays {
 				return
 			}
-			require.InDelta(t, 11+0.5*float64(len(rows)-manyDays), sumOf(rows, "amount"), 0)
+			require.InDelta(t, 4+0.5*float64(len(rows)-manyDays), sumOf(rows, "amount"), 0)
 			require.Len(t, metadata.Schema().Fields, 4, "queries see no column that is being filled")
+			progress = append(progress, metadata.Properties["cpnode.widening"])
 			var removed int
 			_ = json.Unmarshal([]byte(metadata.Snapshots[len(metadata.Snapshots)-1].Summary["deleted-data-files"]), &removed) // or absent
 			if removed > 0 {
@@ -167,9 +177,26 @@ func TestAWideningTakesSeveralPassesAndRewritesOnlyFilesWithValues(t *testing.T)
 				kinds = append(kinds, metadata.Schema().Types()["amount"])
 			}
 		})
-		require.Equal(t, 11, rewritten)
+		require.Equal(t, 4, rewritten)
+		require.Contains(t, progress, `{"types":{"amount":"double"},"done":4,"files":12}`)
 		require.Equal(t, "long", kinds[0], "the first pass does not end the widening")
 		require.Equal(t, "double", n.metadata().Schema().Types()["amount"])
+	})
+}
+
+func TestATableThatIsRewoundIntoAWideningFinishesIt(t *testing.T) {
+	testbed.Run(t, func(t *testbed.Bed) {
+		n := startSlowlyWideningTable(t)
+		kept := n.fillDays()
+		lost := n.commit(`{"amount": 0.5}`, `{"later": 1}`)
+		kept.Version += 3
+		n.loseCommits(kept, lost)
+		n.findDamage()
+		n.await(func(t *ops.DescribeTableResponse) bool { return t.Version > lost.Version && t.Damage == "" })
+		rows := n.rows()
+		require.Len(t, rows, manyDays+2)
+		require.InDelta(t, 4.5, sumOf(rows, "amount"), 0)
+		require.InDelta(t, 1, sumOf(rows, "later"), 0)
 	})
 }
 

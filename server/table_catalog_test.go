@@ -225,8 +225,8 @@ func TestTheWebUIWarnsOfTables(t *testing.T) {
 		deletion := fields{"name": "Page.views", "permanent": true}
 		require.Contains(t, fmt.Sprint(p.preview("delete-topic", deletion).Warnings), "the table kafka.page_views stays")
 		p.do("delete-topic", deletion, "Topic Page.views was deleted")
-		require.Contains(t, fmt.Sprint(p.preview("create-topic", enabled).Warnings), "`cpnode table rename kafka.page_views_2 page_views`")
+		require.Contains(t, fmt.Sprint(p.preview("create-topic", enabled).Warnings), "the deleted topic Page.views is renamed")
 		p.do("create-topic", fields{"name": "Page.views", "partitions": 1}, "Topic Page.views was created")
-		require.Contains(t, fmt.Sprint(p.preview("alter-topic", enabled).Warnings), "gets the table kafka.page_views_2")
+		require.Contains(t, fmt.Sprint(p.preview("alter-topic", enabled).Warnings), "the deleted topic Page.views is renamed")
 	})
 }

@@ -126,7 +126,8 @@ func TestAnErasureTakesTheDeletedRowsThatItCannotRecognise(t *testing.T) {
 				}
 				n.produce(client, records...)
 				n.commit()
-				n.produce(client, c.second)
+				// The tombstone replaces the first row, as a renamed key field does in a table from below feature level 13.
+				n.produce(client, &kgo.Record{Key: c.first.Key}, c.second)
 				erased := n.erase(n.commit(), c.sought, c.columns...)
 				require.EqualValues(t, 20, erased.Totals.Rows)
 				request := &ops.EraseTableRowsRequest{Digests: tables.Digests(erased.TableID, []string{"5"})}

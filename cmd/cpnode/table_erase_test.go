@@ -69,7 +69,7 @@ k5={"to": {"email": "eve@example.com"}}
 		{exitOK, "", "table describe orders" + at, "missed +1 row .*\nwarning +some records are not decoded"},
 		{exitOK, many.String() + "k4\n", "table erase orders -f - --yes -o json" + at, `(?s)"found": 1,.*"erasure": 4,.*"removed": 1,`},
 		{exitOK, "", "topic alter orders --config table.enable=false" + at, ""},
-		{exitOK, "", "table erase orders --key k1 --yes --no-wait" + at, "(?s)no row matches.*being erased.*when it is resumed"},
+		{exitOK, "", "table erase orders --key k1 --yes --no-wait" + at, "(?s)no row matches.*being erased"},
 	})
 	awaitTable(t, s, func(table *ops.DescribeTableResponse) bool { return table.Erased == 5 && table.Totals.Rows == 2 })
 

@@ -31,18 +31,42 @@ func TestCommandsSayWhatATableWillNotGet(t *testing.T) {
 		{exitOK, "", "topic delete-records orders --before 0=-1 --yes" + at, "(?s)kafka.orders keeps its rows.*is missing 7 offsets"},
 		{exitOK, "", "topic delete orders --yes" + at, "continues to drop the table's expired days"},
 		{exitFailed, "", "table describe orders" + at, "(?s)retention days older than .* gets no commit while it is detached"},
-		{exitOK, "", "topic create orders --config table.enable=true" + at, "(?s)table.format=json.*the table kafka.orders_2, because"},
-		{exitFailed, "", "table describe orders" + at, "for kafka.orders of topic .* for kafka.orders_2 of topic"},
-		{exitFailed, "", "table rename kafka.orders_2 orders" + at, "another table is named orders"},
+		{exitOK, "", "topic create orders --config table.enable=true" + at, "table.format=json"},
+		{exitOK, "", "table list" + at, `(?s)kafka.orders +orders +active.*kafka.orders_old +orders +detached`},
+		{exitFailed, "", "table describe orders_old" + at, "topic     orders, an earlier topic with that name; ACLs name this table as the topic @"},
+		{exitFailed, "", "table rename kafka.orders_old orders" + at, "another table is named orders"},
 		{exitUsage, "", "table rename kafka.orders Old-orders" + at, "only lower-case letters"},
-		{exitOK, "", "table rename kafka.orders orders_old" + at, "is now kafka.orders_old"},
-		{exitOK, "", "table rename kafka.orders_2 orders" + at, "is now kafka.orders;"},
+		{exitOK, "", "table rename kafka.orders_old archive" + at, "is now kafka.archive;"},
 		{exitOK, "", "topic alter orders --config table.enable=true" + at, "^topic orders was updated"},
 		{exitOK, "topics: [{name: Orders, config: {table.enable: true}}]", "apply -f - --dry-run" + at, "gets the table kafka.orders_2"},
 		{
 			exitOK, "topics: [{name: a.b, config: {table.enable: true}}, {name: a-b, config: {table.enable: true}}]", "apply -f -" + at,
 			"topic a-b gets the table kafka.a_b_2",
 		},
+	})
+}
+
+func TestAPermanentDeletionStatesHowManyRowsItDrops(t *testing.T) {
+	t.Parallel()
+	s, err := server.Start(t.Context(), tableNodeConfig(t, t.TempDir()))
+	require.NoError(t, err)
+	defer func() { require.NoError(t, s.Close()) }()
+	require.NoError(t, s.WaitReady(t.Context()))
+	for i, name := range []string{"orders", "refunds"} {
+		topic := ops.CreateTopic{TopicID: store.TopicID{7, byte(i)}, TopicName: name, NumPartitions: 1}
+		topic.Config = map[string]string{"table.enable": "true"}
+		_, err = s.Plane().CreateTopics(t.Context(), &ops.CreateTopicsRequest{Topics: []ops.CreateTopic{topic}})
+		require.NoError(t, err)
+		batch := ops.PlainBatch(topic.TopicID, 0, 10).At(0, 6)
+		_, err = s.Plane().CommitFile(t.Context(), &ops.CommitFileRequest{ObjectKey: name, FileSize: 6, Batches: []ops.CommitBatch{batch}})
+		require.NoError(t, err)
+	}
+	at := " --endpoints http://" + s.Addresses().HTTP.Advertised
+	runSteps(t, []step{
+		{exitOK, "", "topic delete refunds --now --yes" + at, "this deletion drops up to 10 rows"},
+		{exitOK, "", "topic delete orders --yes" + at, "deletes it\n$|deletes it\ntopic orders deleted"},
+		{exitOK, "", "table describe orders" + at, "state     active until it has the last records of its deleted topic"},
+		{exitOK, "", "topic delete orders --now --yes" + at, "this deletion drops up to 10 rows"},
 	})
 }
 

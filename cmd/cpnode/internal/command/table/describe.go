@@ -45,7 +45,7 @@ shows that table and exits 1.`,
 		}
 		described := &describedTable{DescribeTableResponse: *t, Columns: []tables.Column{}}
 		isListed := t.Version > 0 && t.PurgeAt == 0
-		view := connection.ViewOfTopic(ctx, s.Client, t.TopicName)
+		view := connection.ViewOfTopic(ctx, s.Client, t.ResourceName())
 		if isListed {
 			addColumns(ctx, s, view, described)
 		}
@@ -101,10 +101,24 @@ var tableStateNotes = map[string]string{
 	ops.TableDetached: ": its topic is deleted",
 }
 
+func stateNote(t *ops.TableInfo) string {
+	if t.Finishing {
+		return " until it has the last records of its deleted topic"
+	}
+	return tableStateNotes[t.State]
+}
+
+func describeTopic(t *ops.TableInfo) string {
+	if t.Superseded {
+		return t.TopicName + ", an earlier topic with that name; ACLs name this table as the topic " + t.ResourceName()
+	}
+	return t.TopicName
+}
+
 func printTable(p *output.Printer, t *describedTable) {
 	p.Linef("table     %s  %s", topicinfo.TableName(&t.TableInfo), t.TableID)
-	p.Linef("topic     %s", t.TopicName)
-	p.Linef("state     %s%s", t.State, tableStateNotes[t.State])
+	p.Linef("topic     %s", describeTopic(&t.TableInfo))
+	p.Linef("state     %s%s", t.State, stateNote(&t.TableInfo))
 	p.Linef("mode      %s", topicconfig.TableMode.Of(t.Config))
 	p.Linef("format    Iceberg v%s", topicconfig.TableFormatVersion.Of(t.Config))
 	p.Linef("rows      %d, in %s of %s", t.Totals.Rows, output.Counted(t.Totals.Files, "file"), output.Size(t.Totals.Bytes))

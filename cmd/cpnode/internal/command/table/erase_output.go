@@ -112,8 +112,11 @@ func (e *erasure) warnOfUncounted() {
 	if e.result.HistoryThrough != 0 && !e.result.isOfEarlierRelease {
 		advice = ""
 	}
-	output.Warn(e.s.Cmd, "no row matches now"+advice+"; "+places+" may still have the data, "+
-		"and an erasure covers those too, except for records behind an open transaction")
+	covered := "and an erasure covers those too"
+	if !e.table.OneColumnPerField { // below feature level 13
+		covered += ", except for records behind an open transaction"
+	}
+	output.Warn(e.s.Cmd, "no row matches now"+advice+"; "+places+" may still have the data, "+covered)
 }
 
 func (e *erasure) keyFormatHint() string {
@@ -230,7 +233,7 @@ func onceToTwice(d time.Duration) string {
 }
 
 func (e *erasure) printOtherCopies(p *output.Printer) {
-	if e.table.State == ops.TableDetached {
+	if e.table.State == ops.TableDetached || e.table.Finishing {
 		p.Linef("the deleted topic %s has the records while it is in the trash; `%s topic delete %s --now` purges it",
 			e.table.TopicName, cli.Program, e.table.TopicID)
 	} else {
@@ -247,7 +250,8 @@ func (e *erasure) printOtherCopies(p *output.Printer) {
 }
 
 func (e *erasure) printResumption(p *output.Printer) {
-	if e.table.State == ops.TableActive || e.table.State == ops.TableDetached {
+	// From feature level 13 on, the topic remembers the erasure, so a resumed table omits the erased records.
+	if e.table.State == ops.TableActive || e.table.State == ops.TableDetached || e.table.OneColumnPerField {
 		return
 	}
 	p.Linef("the table is %s, and is missing %s of its topic; it adds those records when it is resumed, so erase again then",

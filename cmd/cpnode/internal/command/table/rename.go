@@ -20,7 +20,7 @@ func renameCommand() *cobra.Command {
 		Long: `Immediately changes the name under which query engines find a table. The table's
 files, topic and permissions do not change. NAME consists of lower-case letters,
 digits and underscores.`,
-		Example: "  cpnode table rename kafka.orders orders_old\n  cpnode table rename kafka.orders_2 orders",
+		Example: "  cpnode table rename kafka.orders_old orders_2025",
 	}
 	return connection.Command(c, func(ctx context.Context, s *connection.Session, args []string) error {
 		request := &ops.AlterTableRequest{Name: strings.TrimPrefix(args[1], tables.Namespace+".")}

@@ -95,11 +95,12 @@ func (t *sharedTally) commit(group *datafile.RowGroup) (int64, error) {
 // encode adds rows to the Parquet row group, after decoding each row's record within the limits on work and memory from setBudget. A row
 // that would take too much memory in columns is stored as raw bytes.
 func (e *encoder) encode(rows []row) (err error) {
+	var decoded typedRow // escapes to the heap, so all rows share one variable
 	for i := 0; i < len(rows) && err == nil; i++ {
 		r := rows[i]
 		e.setBudget(&r)
 		before := e.arena.Count
-		decoded := r.decode(&e.arena)
+		decoded = r.decode(&e.arena)
 		if !e.tryAdd(&decoded, e.arena.Count-before) {
 			r.fallBackToRaw(errColumns)
 			decoded = r.decode(&e.arena)

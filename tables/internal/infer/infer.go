@@ -7,15 +7,18 @@
 //
 // A node is the inferred type of
 // one variant or list element. A node is fixed once a reader includes it, and the node's kind can then no longer be widened. Spellings are
-// names that differ only in case or separators, such as amount and Amount. A taker is a member with a user-declared type, which receives
-// the values of all spellings of the member's name. A declared field is pending until the field has a column. Kind 0 stands for null. The
+// names that differ only in case or separators, such as amount and Amount. A taker is a member that receives the values of all
+// spellings of the member's name; below feature level 13, only a member with a user-declared type is a taker.
+// A declared field is pending until the field has a column. Kind 0 stands for null. The
 // scanner's begin returns the kind of the next value, and consumes only a primitive value.
 package infer
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/json/jsontext"
 	"slices"
+	"unicode/utf8"
 
 	"github.com/cpnode/cpnode/internal/kafka/datum"
 	"github.com/cpnode/cpnode/tables/internal/declared"
@@ -58,7 +61,6 @@ func New(known *datum.Type, columnsLeft int, declarations *declared.Field) *Infe
 // Observe extends the type so that it holds a record. A record that is not JSON changes nothing. The record is scanned again if the first
 // scan shows that two spellings are different fields (see recordFilled), so that each spelling gets its own member.
 func (in *Inference) Observe(record []byte) {
-	record = new(datum.Arena).RepairJSON(record)
 	in.mustRepeat = true
 	for scans := 0; in.mustRepeat && scans < maxScans; scans++ {
 		in.mustRepeat = false
@@ -126,14 +128,17 @@ func (in *Inference) observeObject(n *node, at position) {
 func (in *Inference) observeMember(parent *node, name []byte, at position) {
 	kind, text := in.begin()
 	variants := parent.byName[string(name)]
-	// A name without a member may be a spelling of a declared field, which then takes the value.
+	// A name without a member may be a spelling of another member, which then takes the value.
 	var spelling string
 	if variants == nil && kind != 0 {
+		if !utf8.Valid(name) { // as datum.Arena.RepairJSON does for the reader
+			name = bytes.ToValidUTF8(name, []byte("\uFFFD"))
+		}
 		if taker := parent.takerOf(string(name)); taker != string(name) {
 			spelling = string(name)
 			name = []byte(taker)
-			variants = parent.byName[taker]
 		}
+		variants = parent.byName[string(name)]
 	}
 	switch {
 	case kind == 0:

@@ -24,7 +24,7 @@ type scanner struct {
 	err    error
 }
 
-// reset starts scanning a record, after any byte order mark. The record must be UTF-8.
+// reset starts scanning a record, after any byte order mark.
 func (s *scanner) reset(record []byte) {
 	record = bytes.TrimPrefix(record, []byte(byteOrderMark))
 	s.source = *bytes.NewBuffer(record)

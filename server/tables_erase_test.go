@@ -32,7 +32,7 @@ func TestAnErasureTakesTheBacklogAndTheHistoryToo(t *testing.T) {
 		n := startTableNode(t, nil)
 		n.configure("table.format", "json")
 		before := n.commit(`{"to": {"id": 1}}`, `{"to": {"id": 2}}`, `{"to": {"id": "1"}}`, `not JSON`)
-		request := &ops.EraseTableRowsRequest{Columns: []string{"to.id_2"}, Digests: tables.Digests(before.TableID, []string{"1"})}
+		request := &ops.EraseTableRowsRequest{Columns: []string{"To.ID"}, Digests: tables.Digests(before.TableID, []string{"1"})}
 		count, err := n.store.CountRows(t.Context(), &before.TableInfo, request, "")
 		require.NoError(t, err)
 		require.Positive(t, count.HistoryThrough)
@@ -202,16 +202,16 @@ func TestAnUpsertTableHasTheNewestRowOfEachKey(t *testing.T) {
 	})
 }
 
-func TestAnErasureTakesTheNamesOfFieldsExactly(t *testing.T) {
+func TestAnErasureComparesTheNamesInKeysButNotTheSpellingsOfColumns(t *testing.T) {
 	testbed.Run(t, func(t *testbed.Bed) {
 		n := startTableNode(t, nil)
 		n.configure("table.format", "json")
 		n.produce(kafkaClient(t, n.Server),
 			kgo.KeyStringRecord(`{"user": 7}`, `{"id": 7, "ID": 1}`), kgo.KeyStringRecord(`{"order": 7}`, `{"id": 2, "ID": 3}`),
-			kgo.KeyStringRecord(`{"shop": 7}`, `{"id": 4, "ID": 7}`))
-		require.Len(t, n.rows(), 3)
+			kgo.KeyStringRecord(`{"shop": 7}`, `{"id": 4, "ID": 7}`), kgo.KeyStringRecord(`{"cart": 7}`, `{"id": 5, "ID": 6}`))
+		require.Len(t, n.rows(), 4)
 		erased := n.erase(n.erase(n.commit(), `{"order":7}`), "7", "ID")
-		require.Equal(t, []any{int64(7)}, column(n.rows(), "id"))
+		require.Equal(t, []any{int64(5)}, column(n.rows(), "id"))
 		n.erase(erased, "7")
 		require.Empty(t, n.rows())
 	})

@@ -42,7 +42,8 @@ func TestATableThatGoesBackBeforeItsRewriteIsRewrittenAgain(t *testing.T) {
 	testbed.Run(t, func(t *testbed.Bed) {
 		n := startTableNode(t, nil)
 		n.configure("table.format", "json")
-		kept := n.commit(`{"total": 1}`, `{"total": "2.5"}`)
+		kept := n.commit(`{"total": 1}`, `{"total": "two"}`)
+		n.configure("table.column.types", "total:string")
 		n.askForRewrite(kept)
 		lost := n.await(func(t *ops.DescribeTableResponse) bool { return t.Rewritten == 1 })
 		n.loseCommits(kept, lost)
@@ -50,6 +51,6 @@ func TestATableThatGoesBackBeforeItsRewriteIsRewrittenAgain(t *testing.T) {
 		n.await(func(t *ops.DescribeTableResponse) bool {
 			return t.Version > lost.Version && t.Rewritten == 1 && t.Damage == ""
 		})
-		require.ElementsMatch(t, []any{"1", "2.5"}, column(n.rows(), "total"))
+		require.ElementsMatch(t, []any{"1", "two"}, column(n.rows(), "total"))
 	})
 }

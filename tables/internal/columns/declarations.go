@@ -73,13 +73,13 @@ func (s *Schema) WithDeclaredUnits(tree *declared.Field) *Schema {
 }
 
 // EvolveDeclared is Evolve for a table with declarations. A declared field without a column (a pending field) gets a column of the declared
-// type, instead of the field's type in row.
-func (s *Schema) EvolveDeclared(row *datum.Type, declarations *declared.Field) *Schema {
+// type, instead of the field's type in row. areNew means that the rows are new to the table, rather than being rewritten.
+func (s *Schema) EvolveDeclared(row *datum.Type, declarations *declared.Field, areNew bool) *Schema {
 	if !declarations.IsPending() {
-		return s.Evolve(row)
+		return s.evolve(row, areNew)
 	}
 	own := declarations.Apply(&datum.Type{Kind: datum.Struct, Fields: row.Fields[Builtins:]})
-	return s.Evolve(&datum.Type{Kind: datum.Struct, Fields: slices.Concat(row.Fields[:Builtins], own.Fields)})
+	return s.evolve(&datum.Type{Kind: datum.Struct, Fields: slices.Concat(row.Fields[:Builtins], own.Fields)}, areNew)
 }
 
 // DeclaredTypes returns the declared types that are in effect, by column id. The joiners of a running rewrite are omitted.

@@ -11,8 +11,12 @@ import (
 
 // Evolve returns a schema that has a column for each field of row, a result of RowType, up to MaxColumns. The result is s if no change is
 // needed.
-func (s *Schema) Evolve(row *datum.Type) *Schema {
+func (s *Schema) Evolve(row *datum.Type) *Schema { return s.evolve(row, false) }
+
+// evolve implements Evolve. areNew means that the rows are new to the table, rather than being rewritten.
+func (s *Schema) evolve(row *datum.Type, areNew bool) *Schema {
 	e := s.evolution()
+	e.needsVisibleColumns = areNew && s.OneColumnPerField
 	e.merge(e.Root, row)
 	if !e.changed {
 		return s
@@ -25,6 +29,9 @@ type evolution struct {
 	Schema
 	columnsLeft int // how many more primitive columns may be added
 	changed     bool
+	// needsVisibleColumns means that a field must not be stored only in a joiner, which queries do not read until the rewrite ends. The
+	// field gets a second column instead, so that the table holds its rows.
+	needsVisibleColumns bool
 }
 
 func (s *Schema) evolution() *evolution {
@@ -108,20 +115,24 @@ func (e *evolution) mergeWithJoiner(parent, c *Column, t *datum.Type) {
 // already has a column, or if the table has reached MaxColumns. positions holds, for each field of t, the index of the field's column in
 // parent.Children, or -1.
 func (e *evolution) add(parent *Column, f *datum.Field, t *datum.Type, positions []int) {
+	// JSON text is how type inference passes stray values to a declared joiner, and no query misses a stray value.
+	isUsable := func(c *Column) bool {
+		return !e.needsVisibleColumns || f.Type.Kind == datum.JSON || !parent.isJoining(c)
+	}
 	// During a rewrite, the row type still has a field for each old column, and all those fields are stored in the same joiner.
-	if shared := e.sharedColumnOf(parent, t, f); shared >= 0 {
+	if shared := e.sharedColumnOf(parent, t, f); shared >= 0 && isUsable(parent.Children[shared]) {
 		e.mergeWithJoiner(parent, parent.Children[shared], f.Type)
 		return
 	}
 	// A declared field is never split. If a struct with declared fields gets another kind of value, the value stays in other_fields.
 	// AnySpelling marks both declared columns and such structs.
-	isDeclaredColumn := func(c *Column) bool { return c.AnySpelling && c.isNamed(f) }
+	isDeclaredColumn := func(c *Column) bool { return c.AnySpelling && c.isNamed(f) && isUsable(c) }
 	if slices.ContainsFunc(parent.Children, isDeclaredColumn) {
 		return
 	}
 	// The same applies to a record's other spellings of the field, unless f is a different field or has its own pending declaration. A new
 	// column would hide the spelling's earlier values, which are stored in the declared column, from ColumnsOf.
-	spelled := slices.IndexFunc(parent.Children, func(c *Column) bool { return e.takesSpelling(parent, c, f) })
+	spelled := slices.IndexFunc(parent.Children, func(c *Column) bool { return e.takesSpelling(parent, c, f) && isUsable(c) })
 	mayBeSpelling := f.ColumnID == 0 && !f.AnySpelling && !f.Plain
 	if mayBeSpelling && spelled >= 0 && !isSeparateSpelling(t, f) {
 		if parent.Children[spelled].AnySpelling {

@@ -196,6 +196,21 @@ func TestADeclarationAndARewriteRecoverStrayValues(t *testing.T) {
 	})
 }
 
+func TestANumberIsNotHiddenInTheColumnOfARunningRewrite(t *testing.T) {
+	x := newTable(t, columns.New(), "json")
+	x.isLevel13 = true
+	x.convertText(`{"a": 1}`)
+	x.convertText(`{"a": 2}`)
+	x.config["table.column.types"] = "a:string"
+	x.rewriteOne()
+	x.convertText(`{"a": "3"}`, `{"a": "n/a"}`)
+	require.Empty(t, x.splits())
+	require.Equal(t, []any{int64(1), int64(2), int64(3), nil}, x.column("a"))
+	require.Equal(t, []any{"3", "n/a"}, x.column("a_rewritten")[2:])
+	x.convertText(`{"a": 4.5}`)
+	require.Len(t, x.splits(), 1, "the table must hold this row")
+}
+
 func TestAnErasureFindsAllSpellingsAndForms(t *testing.T) {
 	for _, isLevel13 := range []bool{false, true} {
 		for _, path := range []string{"to.email", "to_email"} {

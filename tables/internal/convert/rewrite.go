@@ -56,6 +56,7 @@ func Rewrite(ctx context.Context, job *Job, entries []iceberg.Entry, areLast boo
 	decoding.Schema = job.Schema.WithoutRedeclared()
 	w := &rewriter{Job: job, decoders: newDecoders(&decoding)}
 	w.shapes = newShapes(job.Schema, w.decoders)
+	w.shapes.isForRewrite = true
 	files, err := loadAll(ctx, job.Folder, entries)
 	for i := 0; i < len(files) && err == nil; i++ {
 		err = w.findShapes(ctx, &files[i])

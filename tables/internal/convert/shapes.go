@@ -58,6 +58,7 @@ type shapes struct {
 	byReaders map[[2]datum.Reader]*shape
 	// hasUnadopted means that records with a schema have added columns that type inference does not know yet.
 	hasUnadopted bool
+	isForRewrite bool // the rows are already in the table
 }
 
 func newShapes(schema *columns.Schema, d *decoders) *shapes {
@@ -77,7 +78,7 @@ func (s *shapes) of(key, value datum.Reader) *shape {
 	if value == observed {
 		return found
 	}
-	if evolved := s.layout.Schema.EvolveDeclared(found.typ, s.from.declarations); evolved != s.layout.Schema {
+	if evolved := s.layout.Schema.EvolveDeclared(found.typ, s.from.declarations, !s.isForRewrite); evolved != s.layout.Schema {
 		s.layout = datafile.NewLayout(evolved)
 		s.hasUnadopted = true
 	}
@@ -111,7 +112,10 @@ func (s *shapes) settle(waiting *shape) *shape {
 	if waiting.value != observed {
 		return waiting
 	}
-	if s.hasUnadopted {
+	switch {
+	case s.hasUnadopted && s.isForRewrite:
+		s.from.inference.Adopt(s.layout.Schema.WithoutRedeclared().OwnType())
+	case s.hasUnadopted:
 		s.from.inference.Adopt(s.layout.Schema.OwnType())
 	}
 	settled := s.of(waiting.key, s.from.inference.Reader())

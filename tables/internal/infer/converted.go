@@ -34,7 +34,8 @@ func (in *Inference) Adopt(known *datum.Type, columnsLeft int) {
 // adopt gives a node the type of an existing column, widened for the numbers that the node has had.
 func (n *node) adopt(t *datum.Type) {
 	kind := t.Kind
-	if declared.Is(t.Semantic) { // a declared column receives JSON text, and converts the text
+	n.isDeclared = declared.Is(t.Semantic)
+	if n.isDeclared { // a declared column receives JSON text, and converts the text
 		kind = datum.JSON
 	}
 	if kind != n.kind {
@@ -118,7 +119,7 @@ func (in *Inference) observeConvertedMember(parent *node, name []byte, variants 
 	var n *node
 	switch {
 	case len(variants) > 0:
-		n = variants[chooseConverted(variants, (*node).kindOf, kind, text)]
+		n = variants[chooseConverted(variants, kind, text)]
 	case !in.borrow(parent, string(name)):
 		n = in.extend(parent, name, at.allowed(kind))
 	}
@@ -132,9 +133,18 @@ func (in *Inference) observeConvertedMember(parent *node, name []byte, variants 
 	in.observeConverted(n, kind, text, at)
 }
 
+// variant is a node or a reader.
+type variant interface {
+	kindOf() datum.Kind
+	hasDeclaredType() bool
+}
+
+func (n *node) hasDeclaredType() bool   { return n.isDeclared }
+func (r *reader) hasDeclaredType() bool { return r.isDeclared }
+
 // chooseConverted returns the index of the variant that receives a value. A member has several variants only if its field was split below
 // feature level 13, or while a rewrite gives the field a declared type. The first variant receives the values that no variant holds.
-func chooseConverted[T any](variants []T, kindOf func(T) datum.Kind, kind datum.Kind, text []byte) int {
+func chooseConverted[T variant](variants []T, kind datum.Kind, text []byte) int {
 	if len(variants) == 1 {
 		return 0
 	}
@@ -144,8 +154,12 @@ func chooseConverted[T any](variants []T, kindOf func(T) datum.Kind, kind datum.
 			kind = datum.Long
 		}
 	}
-	asInJSON := func(variant T) datum.Kind {
-		switch own := kindOf(variant); own {
+	// Queries do not see the declared column yet, so a number must reach the first column, even if that column has to widen.
+	if isNumber(kind) && isNumber(variants[0].kindOf()) && variants[1].hasDeclaredType() {
+		return 0
+	}
+	asInJSON := func(v T) datum.Kind {
+		switch own := v.kindOf(); own {
 		case datum.Int:
 			return datum.Long
 		case datum.Float, datum.Decimal:

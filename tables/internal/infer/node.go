@@ -23,8 +23,9 @@ type node struct {
 	filledAs         string
 
 	// The remaining fields serve the rules of feature level 13. column is the type of a fixed primitive node's column, or of a map's keys.
-	column  *datum.Type
-	isFinal bool // the column must not widen
+	column     *datum.Type
+	isFinal    bool // the column must not widen
+	isDeclared bool
 	// digits describes the node's numbers, if hasNumbers is set.
 	digits     digits
 	hasNumbers bool

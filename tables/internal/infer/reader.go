@@ -45,9 +45,9 @@ type reader struct {
 	separate map[string]bool
 
 	// The remaining fields serve the rules of feature level 13. cast converts JSON text to a primitive type, and key reads a map's keys.
-	converts bool
-	cast     func(*datum.Arena, *datum.Value) datum.Value
-	key      *reader
+	converts, isDeclared bool
+	cast                 func(*datum.Arena, *datum.Value) datum.Value
+	key                  *reader
 }
 
 // fixer builds readers.
@@ -74,6 +74,7 @@ func (f fixer) fix(n *node, path string) (r *reader) {
 			n.kind = n.column.Kind
 		}
 		r = f.primitiveReader(cmp.Or(n.column, datum.Of(n.kind)), path)
+		r.isDeclared = n.isDeclared
 	}
 	n.isFixed = n.isFixed || r != nil
 	return r
@@ -184,7 +185,7 @@ func (s *reading) member(parent *reader, name []byte, fields []datum.Value) {
 		}
 	}
 	if parent.converts && variants != nil {
-		s.convertMember(variants[chooseConverted(variants, (*reader).kindOf, kind, text)], name, from, kind, text, fields)
+		s.convertMember(variants[chooseConverted(variants, kind, text)], name, from, kind, text, fields)
 		return
 	}
 	i := choose(variants, (*reader).kindOf, kind)

@@ -55,7 +55,7 @@ func GenerateMixed(seed uint64, with ...mix.Feature) *Scenario {
 		s.provokeUnknownCommits(r)
 	}
 	if s.Mix.Has(mix.Widening) {
-		s.Faults = append(s.Faults, s.mixedFault(r, KillWidening), s.mixedFault(r, KillWidening))
+		s.provokeWideningKills(r)
 	}
 	kinds := mixedKinds
 	if s.Diskless > 0 {
@@ -87,6 +87,15 @@ func (s *Scenario) provokeUnknownCommits(r *rand.Rand) {
 	s.Limits.InlineBytes = 8 << 10
 	kind := oneOf(r, LateRequests, LateRequests, LostReplies)
 	s.Faults = append(s.Faults, Fault{Kind: kind, Node: Leader, For: mixedLength - 2*time.Second, Arg: percent})
+}
+
+// provokeWideningKills adds two kills of a widening broker. They come late, because a new table has too few files for several passes.
+func (s *Scenario) provokeWideningKills(r *rand.Rand) {
+	for _, at := range []time.Duration{mixedLength / 2, mixedLength - 3*time.Second} {
+		f := s.mixedFault(r, KillWidening)
+		f.At = at
+		s.Faults = append(s.Faults, f)
+	}
 }
 
 // provokeFencing gives the cluster at least three brokers, and adds faults that fence a running or restarted broker.

@@ -210,10 +210,10 @@ func (in *Inference) observeCollection(n *node, kind datum.Kind, text []byte, at
 // yieldsTo reports whether a node that is not fixed takes the kind of a value, because the node's earlier values tell too little: they were
 // empty objects or arrays, markers such as "n/a", or quoted numbers.
 func (n *node) yieldsTo(kind datum.Kind) bool {
-	switch {
-	case n.kind == kind:
+	switch n.kind {
+	case kind:
 		return false
-	case n.kind == datum.String:
+	case datum.String:
 		return n.isUndecided && (isNumber(kind) || !n.hasNumbers)
 	}
 	return n.isEmpty()

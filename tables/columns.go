@@ -41,8 +41,11 @@ func flatten(prefix string, parent *columns.Column) (all []Column) {
 // descriptionOf returns the description of a column. The stored doc of _kafka.other_fields cannot serve as a description, because all
 // releases parse the doc text to determine the column's kind.
 func descriptionOf(prefix string, c *columns.Column) string {
-	if prefix+c.Name == "_kafka.other_fields" {
+	switch prefix + c.Name {
+	case "_kafka.other_fields":
 		return "The record's values that have no column, as JSON text"
+	case "_kafka." + columns.LossesName:
+		return "The values that the row does not hold exactly, as JSON text"
 	}
 	return c.Doc()
 }

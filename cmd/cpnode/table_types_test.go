@@ -16,11 +16,11 @@ func TestDeclaringTypes(t *testing.T) {
 	const alter = "topic alter orders --config table.column.types="
 	runSteps(t, []step{
 		{exitOK, "", "topic create orders" + jsonTable + at, ""},
-		{exitOK, `{"amount": 10}` + "\n" + `{"Amount": 2.5}` + "\n", "topic produce orders" + at, ""},
+		{exitOK, `{"amount": 10}` + "\n" + `{"Amount": "n/a"}` + "\n", "topic produce orders" + at, ""},
 	})
 	awaitTable(t, s, func(table *ops.DescribeTableResponse) bool { return table.Totals.Rows == 2 })
 	runSteps(t, []step{
-		{exitOK, "", "table describe orders" + at, `missed +1 row .*\nwarning +the field "Amount" differs .* table.column.types`},
+		{exitOK, "", "table describe orders" + at, `missed +1 row .*\nwarning +the field "amount" has values that do not fit .* table.column.types`},
 		{exitFailed, "", alter + "amount:money" + at, `the field "amount" has the unknown type "money"; the accepted types are boolean`},
 		{exitOK, "", alter + "amount:decimal(10,2),typo:date" + at, "keeps its type until you run .* table rewrite orders"},
 		{exitOK, "", "table describe orders" + at, `amount:decimal\(10,2\) is not applied yet.*\ndeclared +typo:date matches no field`},

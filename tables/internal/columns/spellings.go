@@ -8,8 +8,8 @@ import (
 	"github.com/cpnode/cpnode/tables/internal/declared"
 )
 
-// Below feature level 13, the fields amount and Amount get the columns amount and Amount_2. SQL is case-insensitive, so a query of either name reads only the first
-// column. The two spellings are probably one field, unless some record has both.
+// Below feature level 13, the fields amount and Amount get the columns amount and Amount_2. SQL is case-insensitive, so a query of either
+// name reads only the first column. The two spellings are probably one field, unless some record has both.
 
 // Respelled finds the children whose field names differ from an earlier field only in spelling. The result maps the id of each such child
 // to the column ids of the earlier fields, for example from the column Amount_2 to the column amount. If the user has declared both

@@ -59,7 +59,10 @@ func TestAFieldOfPlainJSONKeepsOneColumn(t *testing.T) {
 		{`"x" ; 20 | true | ={"b":1} | [1]`, "a string", `"x" | "20" | "true" | "{\"b\":1}" | "[1]"`, "0"},
 		{`true ; "false" | 1`, "a boolean", `true | false | null rest {"a":1}`, "1 a:wrong_type"},
 		{`1 ; ={"b":1} | []`, "a long", `1 | null rest {"a":{"b":1}} | null rest {"a":[]}`, "1 a:wrong_type"},
-		{`[] | "" | ={"b":1} ; 5`, "a struct<b: long>", `null rest {"a":[]} | null rest {"a":""} | {"b":1} | null rest {"a":5}`, "2 a:wrong_type"},
+		{
+			`[] | "" | ={"b":1} ; 5`, "a struct<b: long>",
+			`null rest {"a":[]} | null rest {"a":""} | {"b":1} | null rest {"a":5}`, "2 a:wrong_type",
+		},
 		{`[1,"n/a"] ; ["2"] | 3`, "a list<long>", `[1,null] rest {"a":[1,"n/a"]} | [2] | [3]`, "1 a:wrong_type"},
 		{
 			`[{"b":1}] ; [{"b":"x"}] | [{"b":"x"},2]`, "a list<struct<b: long>>",
@@ -69,7 +72,10 @@ func TestAFieldOfPlainJSONKeepsOneColumn(t *testing.T) {
 		{`{"To":{"E-Mail":1}} | {"to":{"e_mail":2}}`, "To struct<E_Mail: long>", `{"E_Mail":1} | {"E_Mail":2}`, "0"},
 		{`{"id":1} ; {"id":2,"ID":3} ; {"ID":4}`, "id long, ID_2 long", `1 null | 2 3 | null 4`, "0"},
 		{`{"l.v":1} ; {"L":{"v":"2"}} | {"l":{"v":"x"}}`, "l_v long", `1 | 2 | null rest {"L":{"v":"x"}}`, "1 L.v:wrong_type"},
-		{`{"l":{"v":1}} | {"l.v":2,"l":{"w":3}} ; {"l.v":4}`, "l struct<v: long, w: long>", `{"v":1,"w":null} | {"v":2,"w":3} | {"v":4,"w":null}`, "0"},
+		{
+			`{"l":{"v":1}} | {"l.v":2,"l":{"w":3}} ; {"l.v":4}`, "l struct<v: long, w: long>",
+			`{"v":1,"w":null} | {"v":2,"w":3} | {"v":4,"w":null}`, "0",
+		},
 		{`{"l":{"v":1}} ; {"l.v":{"k":2}}`, "l struct<v: long>", `{"v":1} | null rest {"l.v":{"k":2}}`, "1 l.v:wrong_type"},
 		{`{"a.b":{"c":1}} ; {"a":{"b":{"c":2}}}`, "a_b struct<c: long>", `{"c":1} | {"c":2}`, "0"},
 		{`[{"l.v":1},{"l":{"v":2}}]`, "a list<struct<l_v: long>>", `[{"l_v":1},{"l_v":2}]`, "0"},
@@ -216,7 +222,8 @@ func TestAnErasureFindsAllSpellingsAndForms(t *testing.T) {
 		for _, path := range []string{"to.email", "to_email"} {
 			x := newLevel12Table(t, "json", false)
 			x.isLevel13 = isLevel13
-			x.sendRounds(`{"to.email":1,"id":1} ; {"To":{"Email":"ada"}} | {"to":{"email":"ada"}} | {"TO.EMAIL":"ada"} | {"to":{"id":"ada"},"id":2}`)
+			x.sendRounds(`{"to.email":1,"id":1} ; {"To":{"Email":"ada"}} | {"to":{"email":"ada"}} | {"TO.EMAIL":"ada"}`)
+			x.send(`{"to":{"id":"ada"},"id":2}`)
 			x.erase("ada", path)
 			require.Equal(t, "[1][2]", x.sorted("id"), path)
 		}

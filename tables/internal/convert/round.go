@@ -17,7 +17,7 @@
 //   - A missed row is a missing or incomplete row. The ledger counts a table's missed rows (see package missed).
 //   - The struct column _kafka holds a record's metadata. _kafka.value keeps a raw value that the columns cannot hold, _kafka.error gives
 //     the reason, and _kafka.other_fields keeps the values without a column as JSON.
-//   - A misfit is a value that does not fit the type declared in table.column.types. A misfit is kept in _kafka.other_fields.
+//   - A misfit is a value that does not fit the type of its column exactly. A misfit is kept in _kafka.other_fields.
 //   - Spellings are field names that differ only in case or word separators, such as user-id and User_ID.
 //   - A rewrite copies a table's files to a new schema. An erasure removes the rows with given keys or values, as for a GDPR request.
 //   - A Share holds a table's record batches, prefetched together with other tables' batches.

@@ -8,8 +8,8 @@ import (
 	"github.com/cpnode/cpnode/tables/internal/missed"
 )
 
-// keepRest stores the parts of a row that the columns do not hold in the row's _kafka.other_fields. The result lists the values that a column
-// holds inexactly or cannot hold.
+// keepRest stores the parts of a row that the columns do not hold in the row's _kafka.other_fields. The result lists the values that a
+// column holds inexactly or cannot hold.
 func (b *binding) keepRest(row *datum.Value) (losses datum.Losses) {
 	if !b.hasRest(row, &losses) {
 		return nil

@@ -1,9 +1,9 @@
 // Package erase finds and removes the rows of an erasure. An erasure is a request, such as a GDPR request, to remove the rows with certain
 // keys or column values from a table and from the table's earlier snapshots, the history. The package only sees digests of the keys and
 // values, which are called wanted. An erasure's ends are the end offsets of the partitions when the erasure was requested; later rows are
-// not erased. Spellings are field names that differ only in case or separators, such as email and Email, and an erasure covers all of them. An upsert table (IsKeyed) keeps
-// the latest row for each key, and marks the earlier versions as deleted. A path is a dotted field name, such as after.email.
-// _kafka.other_fields holds, as JSON, the values without a column, and _kafka.value holds an undecoded record value.
+// not erased. Spellings are field names that differ only in case or separators, such as email and Email, and an erasure covers all of them.
+// An upsert table (IsKeyed) keeps the latest row for each key, and marks the earlier versions as deleted. A path is a dotted field name,
+// such as after.email. _kafka.other_fields holds, as JSON, the values without a column, and _kafka.value holds an undecoded record value.
 package erase
 
 import (

@@ -5,12 +5,11 @@
 // From feature level 13 on, all values of a member are converted to one type (see converted.go). Below that level, a member whose values
 // have incompatible types gets several variants, each of which becomes a field.
 //
-// A node is the inferred type of
-// one variant or list element. A node is fixed once a reader includes it, and the node's kind can then no longer be widened. Spellings are
-// names that differ only in case or separators, such as amount and Amount. A taker is a member that receives the values of all
-// spellings of the member's name; below feature level 13, only a member with a user-declared type is a taker.
-// A declared field is pending until the field has a column. Kind 0 stands for null. The
-// scanner's begin returns the kind of the next value, and consumes only a primitive value.
+// A node is the inferred type of one variant or list element. A node is fixed once a reader includes it, and the node's kind can then no
+// longer be widened. Spellings are names that differ only in case or separators, such as amount and Amount. A taker is a member that
+// receives the values of all spellings of the member's name; below feature level 13, only a member with a user-declared type is a taker. A
+// declared field is pending until the field has a column. Kind 0 stands for null. The scanner's begin returns the kind of the next value,
+// and consumes only a primitive value.
 package infer
 
 import (
@@ -97,8 +96,8 @@ func (in *Inference) isValidRecord() bool {
 	return !in.failed
 }
 
-// position holds a value's nesting depth, the number of enclosing lists, the number of the enclosing object, and the number of the outermost
-// object within the record or the innermost list.
+// position holds a value's nesting depth, the number of enclosing lists, the number of the enclosing object, and the number of the
+// outermost object within the record or the innermost list.
 type position struct{ depth, lists, object, scope int }
 
 // allowed returns the kind that a value gets at a position: the given kind, or JSON if the value is nested too deeply.

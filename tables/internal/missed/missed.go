@@ -2,9 +2,9 @@
 //
 // A Tally counts rows as they are written. The Ledger accumulates the tallies in the table's metadata, and each Cause has a remedy for the
 // user. A split field has several columns. Spellings are names that differ only in case or separators, such as amount and Amount. A rewrite
-// replaces all data files, and joins the columns of each split field. An upsert table keeps the latest row for each key. A row's
-// losses (datum.Losses) list the row's conversion problems, and _kafka.other_fields holds the values that the columns do not hold. A tally's
-// Now counts the rows missed at present, and Lasting counts the rows still missed after the running rewrite.
+// replaces all data files, and joins the columns of each split field. An upsert table keeps the latest row for each key. A row's losses
+// (datum.Losses) list the row's conversion problems, and _kafka.other_fields holds the values that the columns do not hold. A tally's Now
+// counts the rows missed at present, and Lasting counts the rows still missed after the running rewrite.
 package missed
 
 import (

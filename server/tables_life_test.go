@@ -12,6 +12,7 @@ import (
 
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/server"
 	"github.com/cpnode/cpnode/store"
 	"github.com/cpnode/cpnode/test/framework/fakeglue"
 	"github.com/cpnode/cpnode/test/framework/testbed"
@@ -77,6 +78,27 @@ func TestATableGetsTheLastRecordsOfADeletedTopic(t *testing.T) {
 		require.ElementsMatch(t, []any{"first", "untimed", "open"}, values)
 		require.Equal(t, "orders_old", detached.Name)
 		require.Equal(t, []any{"new"}, column(n.rows(), "value"))
+	})
+}
+
+func TestAStatelessBrokerReadsTheTrashForATable(t *testing.T) {
+	testbed.Run(t, func(t *testbed.Bed) {
+		var converting server.Config
+		n := startTableNode(t, func(c *server.Config) {
+			converting = *c
+			converting.Kafka.NodeID = "converter"
+			c.Tables.DisableConversion = true
+		})
+		t.StartBroker(t.BrokerConfig(converting, n.Server))
+		n.recreate("table.mode=upsert")
+		n.produceKeyed("ada 1", "bob 2")
+		table := n.commit()
+		n.configure("table.max.lag.ms", "3600000")
+		n.produceKeyed("ada 3")
+		n.deleteTopic()
+		detached, values := n.awaitDetached(table.TableID)
+		require.Equal(t, "converter", detached.Writer)
+		require.ElementsMatch(t, []any{"2", "3"}, values)
 	})
 }
 

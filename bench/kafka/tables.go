@@ -53,7 +53,8 @@ func (r *run) onLake(ctx context.Context, m func(context.Context, *lake) error, 
 	}, flags...)
 }
 
-// registerOrders retries, because the registry of a new cluster is unavailable until it has created its topic.
+// registerOrders registers the schema under the name of its record, so that the tables of all topics trust the schema. It retries,
+// because the registry of a new cluster is unavailable until it has created its topic.
 func registerOrders(ctx context.Context, addr string) (id int, _ error) {
 	registry, err := sr.NewClient(sr.URLs("http://" + addr))
 	if err != nil {
@@ -61,7 +62,7 @@ func registerOrders(ctx context.Context, addr string) (id int, _ error) {
 	}
 	var rejected error
 	err = localcluster.Eventually(ctx, "the schema registry", func() (bool, error) {
-		id, rejected = registry.RegisterSchema(ctx, "orders-value", sr.Schema{Schema: orderSchema}, -1, -1)
+		id, rejected = registry.RegisterSchema(ctx, "Order", sr.Schema{Schema: orderSchema}, -1, -1)
 		return rejected == nil, nil
 	})
 	return id, errors.Join(err, rejected)

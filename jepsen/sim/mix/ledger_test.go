@@ -65,6 +65,7 @@ func (s *scene) read(ids ...int) {
 // query has an engine get the rows of these records.
 func (s *scene) query(erasures []*erasure, ids ...int) {
 	v := version{DescribeTableResponse: &ops.DescribeTableResponse{Partitions: []ops.TablePartition{{Offset: 3}}}}
+	v.metadata = &tablerows.Metadata{Schemas: []tablerows.Type{{}}}
 	v.Erasures = int64(len(erasures))
 	v.Erased = v.Erasures
 	v.Missed = s.missed
@@ -74,6 +75,7 @@ func (s *scene) query(erasures []*erasure, ids ...int) {
 		row := s.log.columns(w.document)
 		if w.document.isRespelled {
 			row["Price_2"] = w.document.price()
+			v.metadata.Schemas[0].Fields = []tablerows.Field{{Name: "Price_2"}}
 		} else if s.log.Respelled {
 			row["price"] = w.document.price()
 		}
@@ -99,7 +101,7 @@ func TestLedgerTellsRightFromWrong(t *testing.T) {
 	compacted := Topic{Compacted: true}
 	upserts := Topic{TableMode: topicconfig.ModeUpsert}
 	eraseB := []*erasure{{key: "b", stable: map[int32]int64{0: 3}, number: 1}}
-	oneSpelling := store.TableMissed{Rows: 1, Fields: []store.TableMissedField{{Name: "Price", Cause: causeSpelling}}}
+	oneSpelling := store.TableMissed{Rows: 1, Fields: []store.TableMissedField{{Name: "Price", Cause: "spelling"}}}
 	for name, test := range map[string]struct {
 		topic   Topic
 		play    func(*scene)
@@ -150,12 +152,7 @@ func TestLedgerTellsRightFromWrong(t *testing.T) {
 			s.missed = oneSpelling
 			s.query(nil, 0, 1, 2)
 		}},
-		"a reported spelling": {topic: Topic{Respelled: true}, play: func(s *scene) {
-			s.sent[1].document.isRespelled = true
-			s.missed = oneSpelling
-			s.query(nil, 0, 1, 2)
-		}},
-		"an unreported spelling": {topic: Topic{Respelled: true}, finding: "does not report", play: func(s *scene) {
+		"a second column": {topic: Topic{Respelled: true}, finding: "a split is committed", play: func(s *scene) {
 			s.sent[1].document.isRespelled = true
 			s.query(nil, 0, 1, 2)
 		}},

@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/cpnode/cpnode/internal/kafka/datum"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/tables/internal/columns"
 	"github.com/cpnode/cpnode/tables/internal/iceberg"
@@ -22,6 +23,12 @@ func TestAFollowerChoosesItsNextTask(t *testing.T) {
 	after := func(last task) func(*watcher) { return func(w *watcher) { w.schedule.last = last } }
 	paused := func(t task) func(*watcher) { return func(w *watcher) { w.pause(t, time.Hour) } }
 	failed := func(err error) func(*watcher) { return func(w *watcher) { w.setUnreadable(err) } }
+	widening := func(w *watcher) { w.follower.table.Widening = &iceberg.Widening{} }
+	held := func(w *watcher) {
+		w.table.OneColumnPerField = true
+		w.follower.table.RedoBelow = 1
+		w.upkeep.awaitsRequest = true
+	}
 	lost := failed(&iceberg.Damage{})
 	for name, c := range map[string]struct {
 		given given
@@ -37,6 +44,9 @@ func TestAFollowerChoosesItsNextTask(t *testing.T) {
 		"and then the rewrite has its turn":     {given{overdue, rewritten, after(converting)}, serving},
 		"a failing round holds up no rewrite":   {given{overdue, rewritten, paused(converting)}, serving},
 		"nor a failing rewrite a round":         {given{overdue, rewritten, after(converting), paused(serving)}, converting},
+		"a widening holds the rows":             {given{overdue, widening, after(serving)}, serving},
+		"even while it fails":                   {given{overdue, widening, paused(serving)}, noTask},
+		"or waits for a rewrite":                {given{overdue, held, after(serving)}, serving},
 		"an unreadable table is read again":     {given{overdue, failed(errors.New("503"))}, loading},
 		"a lost one goes back":                  {given{lost}, rewinding},
 		"or else waits for its files to return": {given{lost, paused(rewinding)}, loading},
@@ -51,4 +61,24 @@ func TestAFollowerChoosesItsNextTask(t *testing.T) {
 		}
 		require.Equal(t, c.want, w.nextTask(w.view()), name)
 	}
+}
+
+func TestABrokerLimitsTheRateOfATablesWidenings(t *testing.T) {
+	const tableBytes = 600 * widenedBytesPerSecond
+	w := newWatcher()
+	w.setLoaded(iceberg.NewTable("id", iceberg.V2, columns.New()))
+	w.table.Totals.Bytes = tableBytes
+	wholeTable := []iceberg.Entry{{File: iceberg.DataFile{Bytes: tableBytes}}}
+	joins := []*columns.Join{{Path: "amount", Columns: []*columns.Column{{Kind: datum.Long}}, Type: datum.Of(datum.Double)}}
+	for range burstWidenings {
+		require.NoError(t, w.checkWideningMayBegin(&w.table, joins))
+		w.chargeWidening(wholeTable)
+	}
+	require.ErrorIs(t, w.checkWideningMayBegin(&w.table, joins), errHeld)
+	require.ErrorContains(t, w.upkeep.requestFailure, `"amount" needs a wider column`)
+	require.True(t, w.holdsRows(w.view()))
+
+	w.clock = w.clock.Add(600 * time.Second)
+	require.False(t, w.holdsRows(w.view()))
+	require.NoError(t, w.checkWideningMayBegin(&w.table, joins))
 }

@@ -2,9 +2,10 @@
 import json
 import math
 import re
+import struct
 from typing import Any
 
-from pyiceberg.types import IcebergType, ListType, MapType, NestedField, StructType
+from pyiceberg.types import FloatType, IcebergType, ListType, MapType, NestedField, StructType
 
 from formats import Json
 
@@ -19,6 +20,8 @@ def restore(value: Any, kind: IcebergType, is_json: bool = False) -> Any:
         return [restore(item, kind.element_type, is_json) for item in value]
     if isinstance(kind, MapType):
         return {key: restore(item, kind.value_type, is_json) for key, item in value}
+    if isinstance(kind, FloatType):  # Trino sends the shortest digits that identify a float
+        return struct.unpack("f", struct.pack("f", value))[0]
     return json.loads(value) if is_json else value
 
 

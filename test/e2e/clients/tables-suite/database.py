@@ -161,13 +161,13 @@ class Capture:
                     assert f'"{column}"' in (row["_kafka"]["error"] or ""), record.value()[-600:]
                     assert row["_kafka"]["value"] == record.value()
 
-    def change(self, statements: str, is_split: bool = False) -> None:
+    def change(self, statements: str) -> None:
         self.db.run(statements)
         self.catch_up("orders")
         for feed in self.feeds:
             with self.suite.check(f"the warnings of {feed.name} after {statements}"):
                 described = cpnode("table", "describe", feed.topics["orders"].name)
-                assert ("warning" in described) == is_split, described
+                assert "warning" not in described, described
 
     def same_sums(self, kinds: dict[str, str]) -> None:
         (want,) = self.db.rows(f"SELECT {', '.join(f'sum({name}) AS {name}' for name in kinds)} FROM orders")
@@ -188,9 +188,7 @@ class Capture:
         kinds = {"total": "decimal(10, 2)", "quantity": "long", "points": "long", "discount": "decimal(5, 2)"}
         self.same_sums(kinds)
         self.change("""ALTER TABLE orders ALTER total TYPE numeric(12,4);
-                       INSERT INTO orders VALUES (DEFAULT, 1008.0001, 4, 3, 40, 2.25)""", is_split=True)
-        for feed in self.feeds:
-            cpnode("table", "rewrite", feed.topics["orders"].name, "--yes")
+                       INSERT INTO orders VALUES (DEFAULT, 1008.0001, 4, 3, 40, 2.25)""")
         # In Protobuf, the fields after a dropped one get other numbers.
         self.change("""ALTER TABLE orders DROP returned;
                        INSERT INTO orders VALUES (DEFAULT, -0.0002, 5, 50, 3.00)""")

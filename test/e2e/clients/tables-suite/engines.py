@@ -1,4 +1,4 @@
-"""The three engines. Each is set up with the lines that cpnode table describe prints, and with the settings in docs/tables.md."""
+"""The engines. Each is set up with the lines that cpnode table describe prints, and with the settings in docs/table-catalog.md."""
 import os
 from dataclasses import dataclass
 from pathlib import Path
@@ -9,6 +9,8 @@ import pyarrow
 import pyarrow.compute
 import pyiceberg.catalog
 from pyspark.sql import SparkSession
+from trino.types import NamedRowTuple
+from trino_server import TrinoServer, s3_properties
 
 from formats import Json
 
@@ -43,6 +45,8 @@ class Engine(Protocol):
 
     def count_and_sum(self, table: str, path: str, where: str) -> tuple[int, Any]: ...
 
+    def values_at(self, table: str, column: str, snapshot: int) -> list[Any]: ...
+
     def delete_all(self, table: str) -> None: ...
 
 
@@ -69,6 +73,9 @@ class DuckDB:
         (row,) = self.rows(table, where, f"count(*) AS n, sum({path}) AS total")
         return row["n"], row["total"]
 
+    def values_at(self, table: str, column: str, snapshot: int) -> list[Any]:
+        return [row[column] for row in self.sql(f"SELECT {column} FROM cpnode.kafka.{table} AT (VERSION => {snapshot})")]
+
     def delete_all(self, table: str) -> None:
         self.db.sql(f"DELETE FROM cpnode.kafka.{table}")
 
@@ -93,6 +100,9 @@ class PyIceberg:
     def count_and_sum(self, table: str, path: str, where: str) -> tuple[int, Any]:
         rows = self.load(table).scan(row_filter=where).to_arrow().flatten()
         return len(rows), pyarrow.compute.sum(rows[path]).as_py()
+
+    def values_at(self, table: str, column: str, snapshot: int) -> list[Any]:
+        return self.load(table).scan(selected_fields=(column,), snapshot_id=snapshot).to_arrow()[column].to_pylist()
 
     def delete_all(self, table: str) -> None:
         self.load(table).delete()
@@ -121,5 +131,45 @@ class Spark:
         (row,) = self.rows(table, where, f"count(*) AS n, sum({path}) AS total")
         return row["n"], row["total"]
 
+    def values_at(self, table: str, column: str, snapshot: int) -> list[Any]:
+        return self.session.sql(f"SELECT {column} FROM cpnode.kafka.{table} VERSION AS OF {snapshot}").toArrow()[column].to_pylist()
+
     def delete_all(self, table: str) -> None:
         self.session.sql(f"DELETE FROM cpnode.kafka.{table}")
+
+
+def in_arrows_form(value: Any) -> Any:
+    """Returns a value of Trino's client as the other engines return it: a struct is a dictionary, and a map a list of pairs."""
+    match value:
+        case NamedRowTuple():
+            return {name: in_arrows_form(item) for name, item in zip(value.__annotations__["names"], value)}
+        case dict():
+            return [(key, in_arrows_form(item)) for key, item in value.items()]
+        case list():
+            return [in_arrows_form(item) for item in value]
+    return value
+
+
+class Trino:
+    """Trino's plugin on Maven Central has no file system for directories, so the tables must be in a bucket."""
+
+    def __init__(self, setup: Setup) -> None:
+        assert setup.bucket and setup.token
+        (printed,) = setup.lines("PyIceberg")
+        catalog = {"iceberg.catalog.type": "rest", "iceberg.rest-catalog.uri": printed.split('uri="')[1].split('"')[0],
+                   "iceberg.rest-catalog.security": "OAUTH2", "iceberg.rest-catalog.oauth2.token": setup.token}
+        self.server = TrinoServer(setup.work, {"cpnode": catalog | s3_properties(**vars(setup.bucket))})
+
+    def rows(self, table: str, where: str = "true", column: str = "*") -> list[Json]:
+        rows = self.server.sql(f'SELECT {column} FROM cpnode.kafka."{table}" WHERE {where}')
+        return [{name: in_arrows_form(value) for name, value in row.items()} for row in rows]
+
+    def count_and_sum(self, table: str, path: str, where: str) -> tuple[int, Any]:
+        (row,) = self.rows(table, where, f"count(*) AS n, sum({path}) AS total")
+        return row["n"], row["total"]
+
+    def values_at(self, table: str, column: str, snapshot: int) -> list[Any]:
+        return [row[column] for row in self.server.sql(f"SELECT {column} FROM cpnode.kafka.{table} FOR VERSION AS OF {snapshot}")]
+
+    def delete_all(self, table: str) -> None:
+        self.server.sql(f"DELETE FROM cpnode.kafka.{table}")

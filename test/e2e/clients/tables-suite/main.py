@@ -15,6 +15,7 @@ from evolution import Evolution
 from formats import avro, record
 from suite import Suite, first_setup
 from topics import Cluster, Topic, cpnode
+from widening import table_of_integers, widening
 
 CASES: list[Callable[[Cluster], Case]] = [
     every_type.avro_types, every_type.protobuf_types, every_type.json_types,
@@ -105,23 +106,29 @@ def on_s3(cluster: Cluster, setup: Setup) -> Suite:
     cases = [case(cluster) for case in (every_type.avro_types, unusual.debezium)]
     for topic, _ in cases:
         topic.consume()
+    narrow = [table_of_integers(cluster, mode) for mode in ("append", "upsert")]
     Topic(cluster, "salaries").await_table()
     words = (setup.work / "flags").read_text().split()
     flags = {name.removeprefix("--object.store."): value for name, value in zip(words[::2], words[1::2])}
     setup.bucket = Bucket(flags["endpoint"], flags["region"], flags["access.key"], Path(flags["secret.key.file"]).read_text())
     cpnode("user", "add", "ada", "--admin", stdin="open sesame\n")
     cpnode("user", "add", "analyst", stdin="open sesame\n")
+    for topic in narrow:
+        cpnode("acl", "add", "analyst", "--allow", "read", "--topic", topic.name)
     for topic, _ in cases:
         cpnode("acl", "add", "analyst", "--allow", "read", "--topic", topic.name)
     cpnode("acl", "add", "analyst", "--allow", "describe", "--topic", "salaries")
     setup.token = cpnode("token", "create", "analyst", "--for", "1h").strip()
+    suite = Suite(cluster, setup)
+    for topic in narrow:
+        widening(suite, topic)
     cluster.producer.close()
     cpnode("access", "on", "--yes")
-    suite = Suite(cluster, setup)
     for case in cases:
         suite.same_rows(*case)
     for engine in suite.engines:
-        suite.rejects("a table that the user may only describe", engine, "permission|Forbidden", lambda: engine.rows("salaries"))
+        suite.rejects("a table that the user may only describe", engine, "permission|Forbidden|Failed to load table",
+                      lambda: engine.rows("salaries"))
     setup.token = None
     for anonymous in DuckDB, PyIceberg:
         suite.rejects("no token", suite.duckdb, "Unauthorized|NotAuthorized|401", lambda: anonymous(setup).rows(cases[0][0].table))

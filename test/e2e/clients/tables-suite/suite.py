@@ -10,7 +10,7 @@ from pathlib import Path
 from pyiceberg.types import IcebergType
 
 from compare import compare
-from engines import DuckDB, Engine, PyIceberg, Setup, Spark
+from engines import DuckDB, Engine, PyIceberg, Setup, Spark, Trino
 from evolution import FILTERS
 from topics import Cluster, Topic, cpnode
 
@@ -39,6 +39,8 @@ class Suite:
         self.engines: list[Engine] = [self.duckdb, self.pyiceberg]
         if not os.environ.get("NO_SPARK"):
             self.engines.append(Spark(setup))
+        if setup.bucket and not os.environ.get("FORMAT_VERSION"):  # Trino 476 cannot read version 3
+            self.engines.append(Trino(setup))
 
     @contextmanager
     def check(self, what: str, engine: Engine | None = None) -> Iterator[None]:

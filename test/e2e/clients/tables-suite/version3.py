@@ -88,7 +88,7 @@ class Table:
         print(f"{what}: compared {len(self.wanted)} rows, with {vectors} deletion vectors and after {self.merges()} merges", flush=True)
 
     def rewrite(self) -> None:
-        self.put(KEYS * 100, score="high")  # splits the field
+        self.put(KEYS * 100, score="high")  # a stray value
         self.topic.await_table()
         cpnode("table", "rewrite", self.topic.name, "--yes")
         wait_until("the rewrite has ended", lambda: self.topic.describe().get("rewritten", 0) > 0)

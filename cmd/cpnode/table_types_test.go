@@ -25,7 +25,7 @@ func TestDeclaringTypes(t *testing.T) {
 		{exitOK, "", alter + "amount:decimal(10,2),typo:date" + at, "keeps its type until you run .* table rewrite orders"},
 		{exitOK, "", "table describe orders" + at, `amount:decimal\(10,2\) is not applied yet.*\ndeclared +typo:date matches no field`},
 		{exitOK, "", "table rewrite orders --yes" + at, ""},
-		{exitOK, "", "table describe orders" + at, `(?s)location [^\n]*\ndeclared +typo:date.*amount +decimal\(10, 2\)`},
+		{exitOK, "", "table describe orders" + at, `(?s)missed +1 row .*\ndeclared +typo:date.*amount +decimal\(10, 2\)`},
 	})
 }
 

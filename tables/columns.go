@@ -58,8 +58,8 @@ type Notes struct {
 	UnmatchedTypes []string `json:"unmatched_types,omitzero"`
 	// SkippedOffsets is the number of offsets that the topic had already deleted when the table was created.
 	SkippedOffsets int64 `json:"skipped_offsets,omitzero"`
-	// Widening is the progress of the running widening, or nil.
-	Widening *iceberg.WideningProgress `json:"widening,omitzero"`
+	// Widening is the progress of the running widening, or zero.
+	Widening iceberg.WideningProgress `json:"widening,omitzero"`
 }
 
 // NotesOf returns the Notes of a table. metadata is what the catalog serves for the table, and config is the table's config.

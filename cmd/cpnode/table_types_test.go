@@ -24,6 +24,7 @@ func TestDeclaringTypes(t *testing.T) {
 		{exitFailed, "", alter + "amount:money" + at, `the field "amount" has the unknown type "money"; the accepted types are boolean`},
 		{exitOK, "", alter + "amount:decimal(10,2),typo:date" + at, "keeps its type until you run .* table rewrite orders"},
 		{exitOK, "", "table describe orders" + at, `amount:decimal\(10,2\) is not applied yet.*\ndeclared +typo:date matches no field`},
+		{exitOK, "", "table describe orders -o json" + at, `"unmatched_types": ?\[\s*"typo:date"`},
 		{exitOK, "", "table rewrite orders --yes" + at, ""},
 		{exitOK, "", "table describe orders" + at, `(?s)missed +1 row .*\ndeclared +typo:date.*amount +decimal\(10, 2\)`},
 	})

@@ -170,7 +170,7 @@ func printTable(p *output.Printer, t *describedTable) {
 
 func printWidening(p *output.Printer, t *describedTable) {
 	w := t.Widening
-	if w == nil {
+	if len(w.Types) == 0 {
 		return
 	}
 	p.Linef("widening  %d of %s done; new rows wait, and queries see the old columns", w.Done, output.Counted(w.Files, "file"))

@@ -88,8 +88,8 @@ func (r rules) retiresFencedEpochs() bool { return r >= FastFencingLevel }
 // waitsForTablesWithoutLimit reports whether retention and compaction wait for an active table for longer than a day.
 func (r rules) waitsForTablesWithoutLimit() bool { return r >= 13 }
 
-// keepsOneColumnPerField reports whether tables convert values and widen columns, instead of adding a second column for a field.
-func (r rules) keepsOneColumnPerField() bool { return r >= 13 }
+// hasLevel13Tables reports whether brokers may write table files that release 0.8.0 cannot continue, such as a running widening.
+func (r rules) hasLevel13Tables() bool { return r >= 13 }
 
 // finishesTables reports whether a table gets the last records of a deleted topic from the trash: see tables_trash.go.
 func (r rules) finishesTables() bool { return r >= 13 }

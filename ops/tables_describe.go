@@ -121,7 +121,7 @@ type DescribeTableResponse struct {
 	DeleteRetentionMs int64 `json:"delete_retention_ms,omitzero" doc:"Only for an upsert table with gap_compacted: the topic's config."`
 	CreatedAt         int64 `json:"created_at,omitzero" doc:"Only for an upsert table before its first commit: Unix ms of its creation."`
 
-	OneColumnPerField bool `json:"one_column_per_field,omitzero" doc:"From feature level 13: no commit may add a second column for a field."`
+	HasLevel13        bool `json:"has_level_13,omitzero" doc:"The cluster has feature level 13 or later, so the table follows the rules of that level."`
 	RemembersErasures bool `json:"remembers_erasures,omitzero" doc:"The topic has records that an erasure covers: see get-table-erasures."`
 }
 
@@ -188,7 +188,7 @@ func (r *DescribeTableRequest) Query(tx *store.ReadTx, _ Limits) (any, error) {
 		return response, err
 	}
 	response.Error = None
-	response.OneColumnPerField = rulesOf(tx).keepsOneColumnPerField()
+	response.HasLevel13 = rulesOf(tx).hasLevel13Tables()
 	response.TableInfo, err = tableInfo(tx, id, &t)
 	if err == nil {
 		response.RemembersErasures, err = tx.HasErasures(t.TopicID)

@@ -32,7 +32,7 @@ const olderBroker = "converter"
 func (p *olderPlane) DescribeTable(ctx context.Context, r *ops.DescribeTableRequest, o ...api.Option) (*ops.DescribeTableResponse, error) {
 	t, err := p.Plane.DescribeTable(ctx, r, o...)
 	if err == nil {
-		t.OneColumnPerField = p.isUpgraded.Load()
+		t.HasLevel13 = p.isUpgraded.Load()
 	}
 	return t, err
 }

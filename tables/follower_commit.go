@@ -28,7 +28,7 @@ func (f *follower) commitOn(
 		change.Offsets = offsetsAfter(t, r)
 		// Only a restore or a recovery raises the lineage's leader epoch above 0.
 		change.IsClusterRestored = f.Lineage().LeaderEpoch > 0
-		change.NeedsPortablePath = t.OneColumnPerField
+		change.NeedsPortablePath = t.HasLevel13
 		change.ExpireThrough = max(change.ExpireThrough, f.lastUnreadableSnapshot(t, base))
 		prepared, err := f.folder.Prepare(ctx, base, change)
 		if err != nil {

@@ -114,7 +114,7 @@ func (f *follower) tryRound(ctx context.Context, v *view) (plan *wideningPlan, _
 // conversion returns the convert.Job that writes files for the table's next version.
 func (f *follower) conversion(t *ops.DescribeTableResponse) *convert.Job {
 	schema := f.table.Schema()
-	if t.OneColumnPerField {
+	if t.HasLevel13 {
 		schema = schema.WithOneColumnPerField()
 	}
 	return &convert.Job{

@@ -12,7 +12,7 @@ import (
 // isMetadataStale reports whether even an idle table needs a commit: because some engines reject the name of its metadata file, or because
 // a snapshot must expire.
 func (f *follower) isMetadataStale(t *ops.DescribeTableResponse) bool {
-	needsNewName := t.OneColumnPerField && !f.table.HasPortablePath()
+	needsNewName := t.HasLevel13 && !f.table.HasPortablePath()
 	return needsNewName || f.lastUnreadableSnapshot(t, f.table) != 0
 }
 

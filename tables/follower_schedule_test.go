@@ -25,7 +25,7 @@ func TestAFollowerChoosesItsNextTask(t *testing.T) {
 	failed := func(err error) func(*watcher) { return func(w *watcher) { w.setUnreadable(err) } }
 	widening := func(w *watcher) { w.follower.table.Widening = &iceberg.Widening{} }
 	held := func(w *watcher) {
-		w.table.OneColumnPerField = true
+		w.table.HasLevel13 = true
 		w.follower.table.RedoBelow = 1
 		w.upkeep.awaitsRequest = true
 	}

@@ -38,7 +38,7 @@ type wideningPlan struct {
 // holdsRows reports whether rounds must wait, because a widening is running, or is needed and cannot begin yet.
 func (f *follower) holdsRows(v *view) bool {
 	// Below feature level 13, retention waits for only a day, so a round commits its split if the request is blocked.
-	awaitsRequest := f.upkeep.awaitsRequest && f.table.RedoBelow != 0 && (v.OneColumnPerField || f.upkeep.requestFailure == nil)
+	awaitsRequest := f.upkeep.awaitsRequest && f.table.RedoBelow != 0 && (v.HasLevel13 || f.upkeep.requestFailure == nil)
 	return f.table.Widening != nil || awaitsRequest || !f.mayRun(beginningWidening)
 }
 
@@ -58,7 +58,7 @@ func (f *follower) runWithoutSplits(ctx context.Context, job *convert.Job) (*con
 			return nil, nil, err
 		}
 		schema, files := result.Schema, result.Entries
-		if job.Table.OneColumnPerField && slices.ContainsFunc(joins, f.needsRewrite) {
+		if job.Table.HasLevel13 && slices.ContainsFunc(joins, f.needsRewrite) {
 			schema, files = f.lookAhead(ctx, job, result)
 			joins = f.joinsOf(job, schema)
 		}
@@ -102,7 +102,7 @@ func (f *follower) joinsOf(job *convert.Job, schema *columns.Schema) []*columns.
 	joins := schema.JoinsSince(job.Schema)
 	fitsOnePass := t.Totals.Bytes <= f.fileBytes/2 && t.Totals.Files <= maxFiles
 	switch {
-	case t.OneColumnPerField:
+	case t.HasLevel13:
 		return joins
 	case !schema.IsRevised || !convert.Infers(t.Config):
 		return nil
@@ -172,7 +172,7 @@ func (f *follower) chooseTypes(
 	if err := convert.Survey(ctx, job, schema, joins, files); err != nil {
 		return nil, f.explainWidening(ctx, job.Table, f.confirmDamage(ctx, job.Table, err))
 	}
-	if !job.Table.OneColumnPerField {
+	if !job.Table.HasLevel13 {
 		return slices.DeleteFunc(joins, func(j *columns.Join) bool { return !j.IsExact() }), nil
 	}
 	for _, j := range joins {
@@ -185,7 +185,7 @@ func (f *follower) chooseTypes(
 // feature level 13, the next round commits its split instead of waiting for a repair.
 func (f *follower) explainWidening(ctx context.Context, t *ops.DescribeTableResponse, err error) error {
 	isNew := f.skipDamagedFile(ctx, t, err)
-	if !isDamage(err) || isNew || !t.OneColumnPerField {
+	if !isDamage(err) || isNew || !t.HasLevel13 {
 		return err
 	}
 	return fmt.Errorf("%w: %w", errWideningBlocked, err)

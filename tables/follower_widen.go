@@ -49,10 +49,10 @@ func (f *follower) widenFrom(ctx context.Context, t *ops.DescribeTableResponse, 
 	job := f.conversion(t)
 	visible := job.Schema
 	job.Schema = new(*at.Schema)
-	job.Schema.OneColumnPerField = t.OneColumnPerField
+	job.Schema.OneColumnPerField = t.HasLevel13
 	var widened *convert.Result
 	replace := func(ctx context.Context, old []iceberg.Entry, areLast bool) (_ []iceberg.Entry, err error) {
-		if !areLast && !t.OneColumnPerField {
+		if !areLast && !t.HasLevel13 {
 			return nil, errWideningUnfinished
 		}
 		widened, err = convert.Widen(ctx, job, old, areLast)
@@ -97,7 +97,7 @@ func (f *follower) endWidening(change *iceberg.Change, schema *columns.Schema) {
 // storedJoins returns the fields that an earlier release has stored in several columns, and that the table should try to join. The audit
 // comes first, because the audit finds the spellings that are different fields.
 func (f *follower) storedJoins(t *ops.DescribeTableResponse) []*columns.Join {
-	if !t.OneColumnPerField || !f.table.Missed.IsAudited || f.hasDamage(t) {
+	if !t.HasLevel13 || !f.table.Missed.IsAudited || f.hasDamage(t) {
 		return nil
 	}
 	return f.table.Schema().StoredJoins(f.table.CheckedID, f.table.Missed.Written.Spellings.AreSeparate)

@@ -47,8 +47,8 @@ func TableNameWarnings(ctx context.Context, plane Plane, topic string, config ma
 	if other == nil && !isHidden {
 		return nil
 	}
-	// OneColumnPerField shows that the cluster has feature level 13, at which the table of an earlier topic yields its name.
-	if own == nil && other.OneColumnPerField && (other.Superseded || other.TopicName == topic) {
+	// From feature level 13, the table of an earlier topic yields its name.
+	if own == nil && other.HasLevel13 && (other.Superseded || other.TopicName == topic) {
 		return []string{fmt.Sprintf("topic %s gets the table name kafka.%s, so the table of the deleted topic %s is renamed; "+
 			"`cpnode table list` shows its new name", topic, plain, other.TopicName)}
 	}
@@ -150,8 +150,8 @@ func TableStaysWarnings(ctx context.Context, plane Plane, topic *ops.TopicInfo, 
 	for _, p := range t.Partitions {
 		pending += p.PendingOffsets()
 	}
-	// OneColumnPerField shows that the cluster has feature level 13, at which an active table reads from the trash.
-	finishes := t.State == ops.TableActive && t.OneColumnPerField && !strings.HasSuffix(outlook, Final)
+	// From feature level 13, an active table reads from the trash.
+	finishes := t.State == ops.TableActive && t.HasLevel13 && !strings.HasSuffix(outlook, Final)
 	if pending > 0 && !finishes { // a transaction's marker has an offset, but gives no row
 		warnings = append(warnings, fmt.Sprintf("this deletion drops up to %s: the table has not converted the topic's last records, "+
 			"and will not get them", words.Counted(pending, "row")))

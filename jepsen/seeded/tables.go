@@ -29,7 +29,7 @@ var tableBugs = []mutation.Row{
 	{"tables: file of a held backup deleted", "server/tables.go",
 		"holds.Limit(horizon.Before,", "holds[:0].Limit(horizon.Before,", workload("tables", "restore-backup", tables.FileGone)},
 	{"tables: a split is committed", "tables/follower_splits.go",
-		"	case t.OneColumnPerField:\n		return joins", "	case t.OneColumnPerField:\n		return nil",
+		"	case t.HasLevel13:\n		return joins", "	case t.HasLevel13:\n		return nil",
 		simulatedTables("widening", "a split is committed")},
 	{"tables: retention passes a waiting table", "ops/tables_waits.go",
 		"w.isLimited && nowMs >= timeAfter(max(appendedAt, w.enabledAt), tableWaitMs)",

@@ -286,7 +286,7 @@ type describedTable struct {
 
 	DeleteRetentionMs int64 `json:"delete_retention_ms,omitempty"`
 	CreatedAt         int64 `json:"created_at,omitempty"`
-	OneColumnPerField bool  `json:"one_column_per_field,omitempty"`
+	HasLevel13        bool  `json:"has_level_13,omitempty"`
 	RemembersErasures bool  `json:"remembers_erasures,omitempty"`
 }
 
@@ -313,7 +313,7 @@ func (m *Model) describeTable(r tableRef) (any, string) {
 	}
 	described := describedTable{Error: noError, tableRow: m.tableRow(x), Partitions: []tablePartition{}}
 	described.RemembersErasures = slices.ContainsFunc(m.erasures, func(e topicErasure) bool { return e.topic == x.TopicID })
-	described.OneColumnPerField = m.cfg.FeatureLevel >= tableLifeLevel
+	described.HasLevel13 = m.cfg.FeatureLevel >= tableLifeLevel
 	if x.PurgeAt == 0 && described.State != "detached" {
 		logs := m.topics[x.TopicID].logs
 		explainsGaps := m.cfg.FeatureLevel >= tableColumnTypesLevel && x.Config["table.mode"] == "upsert"

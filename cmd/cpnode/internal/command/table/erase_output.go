@@ -113,7 +113,7 @@ func (e *erasure) warnOfUncounted() {
 		advice = ""
 	}
 	covered := "and an erasure covers those too"
-	if !e.table.OneColumnPerField { // below feature level 13
+	if !e.table.HasLevel13 {
 		covered += ", except for records behind an open transaction"
 	}
 	output.Warn(e.s.Cmd, "no row matches now"+advice+"; "+places+" may still have the data, "+covered)
@@ -251,7 +251,7 @@ func (e *erasure) printOtherCopies(p *output.Printer) {
 
 func (e *erasure) printResumption(p *output.Printer) {
 	// From feature level 13 on, the topic remembers the erasure, so a resumed table omits the erased records.
-	if e.table.State == ops.TableActive || e.table.State == ops.TableDetached || e.table.OneColumnPerField {
+	if e.table.State == ops.TableActive || e.table.State == ops.TableDetached || e.table.HasLevel13 {
 		return
 	}
 	p.Linef("the table is %s, and is missing %s of its topic; it adds those records when it is resumed, so erase again then",

@@ -15,7 +15,7 @@ import (
 )
 
 // values makes JSON records with a text and a number. The number's field is n1, n2 and so on. It is whole in the newest of those and
-// has a fraction in the one before, so each new field splits a column.
+// has a fraction in the one before, so each new field widens a column.
 type values struct {
 	newest   atomic.Int64
 	isUpsert bool
@@ -62,7 +62,7 @@ func valueOf(r tablerows.Row) string {
 	return value.String() + "}"
 }
 
-// askForRewrite splits a column, and asks for it to be joined again.
+// askForRewrite makes a column widen, and then requests a rewrite.
 func (s *scenario) askForRewrite(ctx context.Context) {
 	s.values.newest.Add(1)
 	s.check(ctx)

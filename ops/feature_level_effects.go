@@ -23,6 +23,9 @@ var levelEffects = []struct {
 	{13, "Brokers keep connections to each other at broker.peer.addr, and fence a crashed broker without waiting for its session."},
 	{13, "If a deleted topic was created again, the old table yields its name to the new table, and the topic's ACLs no longer grant " +
 		"access to the old table."},
+	{13, "Each table joins the columns of a field that has several types or spellings, if no value changes. New rows wait meanwhile, " +
+		"and columns such as amount_2 disappear."},
+	{13, "Retention and compaction wait for an active table without the limit of one day, so the topic of a failing table grows."},
 }
 
 // Effects returns a sentence for each change that the raise makes to existing topics, groups and clients.

@@ -44,6 +44,7 @@ def joined(fields: Json, others: Json) -> Json:
 
 def restore_row(row: Json, columns: tuple[NestedField, ...]) -> Json:
     kafka = restore(row["_kafka"], columns[1].field_type)
+    assert bool(kafka.pop("losses", None)) == ("error" in kafka), row["_kafka"]
     fields = joined(restore_fields(row, columns[2:]), kafka.pop("other_fields", {}))
     return {"timestamp": row["_timestamp"], "kafka": kafka, "fields": fields}
 

@@ -2,6 +2,7 @@
 import json
 from collections.abc import Callable
 from dataclasses import dataclass, field
+from datetime import UTC, date, datetime
 from decimal import Decimal
 
 from capture import CONFLUENT_PLUGINS, Debezium, Postgres, avro_converter, confluent_converter, debezium, json_converter, postgres
@@ -21,7 +22,11 @@ TABLES = {
 # Each of these has a row of its own in the table limits, with the value that the column must have for it.
 LIMITS = [
     ("rate", "0.6666666666666666666666", Decimal("0.666666666666666667")), ("rate", "1e20", None), ("huge", "1e40", None),
-    *[(column, literal, None) for column in ("day", "placed", "paid") for literal in ("infinity", "-infinity")],
+]
+# The same for values that are not reported as losses.
+INFINITIES = [
+    ("day", "infinity", date.max), ("placed", "infinity", datetime.max), ("paid", "infinity", datetime.max.replace(tzinfo=UTC)),
+    ("day", "-infinity", date.min), ("placed", "-infinity", datetime.min), ("paid", "-infinity", datetime.min.replace(tzinfo=UTC)),
 ]
 
 
@@ -150,12 +155,16 @@ class Capture:
 
     def limits(self) -> None:
         """A value that does not fit is rounded or null, and its row says so and keeps the record."""
-        for column, literal, _ in LIMITS:
+        for column, literal, _ in LIMITS + INFINITIES:
             self.db.run(f"INSERT INTO limits ({column}) VALUES ('{literal}')")
         self.catch_up("limits")
         for feed in self.having("limits"):
             records = feed.topics["limits"].messages()
-            for (column, literal, want), row, record in zip(LIMITS, feed.rows(self.suite.duckdb, "limits"), records, strict=True):
+            rows = feed.rows(self.suite.duckdb, "limits")
+            for (column, literal, want), row in zip(INFINITIES, rows[len(LIMITS):], strict=True):
+                with self.suite.check(f"{literal} in the column {column} of {feed.name}"):
+                    assert (row[column], row["_kafka"]["error"]) == (want, None), row
+            for (column, literal, want), row, record in zip(LIMITS, rows, records):
                 with self.suite.check(f"{literal} in the column {column} of {feed.name}"):
                     assert row[column] == want, row[column]
                     assert f'"{column}"' in (row["_kafka"]["error"] or ""), record.value()[-600:]

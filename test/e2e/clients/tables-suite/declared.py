@@ -161,7 +161,7 @@ def declared_from_the_start(suite: Suite, mode: str) -> None:
 
 
 def declared_later(suite: Suite, mode: str) -> None:
-    """A stray "" and a rewrite make amount a string. The declarations and a second rewrite repair that, and join the spellings."""
+    """A stray "" and other spellings change no inferred column. The declarations take effect with a rewrite."""
     orders = Orders(suite, "declared-later", mode)
     orders.commit(range(0, 8))
     orders.commit_stray()
@@ -172,15 +172,15 @@ def declared_later(suite: Suite, mode: str) -> None:
     orders.commit(range(5, 8), version=1)
     # Only fee has had no column yet, so only fee has its declared type.
     stage = "before the rewrite"
-    inferred = {"amount": "string", "Amount_2": "double", "created_at": "string", "CREATED_AT_2": "string", "paid_at": "long"}
-    orders.check_columns(stage, inferred | {"fee": "decimal(5, 3)"}, {"spelling"})
+    inferred = {"amount": "double", "Amount_2": None, "created_at": "string", "CREATED_AT_2": None, "paid_at": "long"}
+    orders.check_columns(stage, inferred | {"fee": "decimal(5, 3)"}, {"wrong_type"})
     orders.check_sum(stage, "fee", filter_at(14, "fee", ">="))
     orders.rewrite()
     orders.check_declared("after the rewrite", {"wrong_type"})
 
 
-def first_column_erased(suite: Suite, mode: str) -> None:
-    """The stray value is in the field's first column. Once that column is empty, a rewrite gives its name to the second column."""
+def first_value_is_stray(suite: Suite, mode: str) -> None:
+    """The first value gives the columns a type that no later value has. A declaration and a rewrite recover the later values."""
     orders = Orders(suite, "renamed", mode)
 
     def commit(numbers: range) -> None:
@@ -192,8 +192,9 @@ def first_column_erased(suite: Suite, mode: str) -> None:
     orders.write({"id": STRAY_ID}, {"id": STRAY_ID, "amount": False, "buyer": {"credit": False}})
     orders.topic.await_table()
     commit(range(1, 12))
-    orders.check_columns("before the erasure", {"amount": "boolean", "amount_2": "long"}, {"split"})
+    orders.check_columns("before the erasure", {"amount": "boolean", "amount_2": None}, {"wrong_type"})
     orders.erase_stray()
+    cpnode("topic", "alter", orders.topic.name, "--config", "table.column.types=amount:long,buyer.credit:long")
     orders.rewrite()
     commit(range(10, 14))
     stage = "after the rewrite"
@@ -204,6 +205,6 @@ def first_column_erased(suite: Suite, mode: str) -> None:
 
 
 def declared(suite: Suite) -> None:
-    for scenario in declared_from_the_start, declared_later, first_column_erased:
+    for scenario in declared_from_the_start, declared_later, first_value_is_stray:
         for mode in "append", "upsert":
             scenario(suite, mode)

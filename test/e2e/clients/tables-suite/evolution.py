@@ -4,12 +4,15 @@ from collections.abc import Callable
 from decimal import Decimal
 
 from every_type import Case, array, decimal
-from formats import Json, avro, json_schema, protobuf, record
+from formats import Adjustments, Json, avro, json_schema, protobuf, record
 from topics import Cluster, Topic
 
 LONG = "p" * 31
 # The bounds of text are cut at 32 bytes, and the order of UTF-8 differs from that of UTF-16.
 TEXTS = ["", LONG + "üb", LONG + "zz", "\U0010ffff" * 9, "\uffee", "😀", "a", "p" * 29 + "\ud7ffx"]
+
+# The third version makes an integer a string, so the column widens.
+WIDENED: Adjustments = {"changed": str}
 
 # Each filter is in the syntax of all engines, and in Python for a record that has the field.
 FILTERS: list[tuple[str, str, Callable[..., bool]]] = [
@@ -39,12 +42,12 @@ class Evolution:
         self.cluster = cluster
 
     def cases(self) -> list[Case]:
-        common = {"id": "long", "added": "string", "changed_2": "string"}
+        common = {"id": "long", "added": "string", "changed": "string"}
         return [
-            (self.avro, common | {"changed": "int", "ratio": "double", "price": "decimal(30, 2)",
+            (self.avro, common | {"ratio": "double", "price": "decimal(30, 2)",
                                   "lines": "list<struct<size: long, tags: list<string>>>", "by_name": "map<string, double>"}),
-            (self.protobuf, common | {"changed": "int", "lines": "list<struct<size: long, tags: list<string>>>"}),
-            (self.json, common | {"changed": "long", "lines": "list<struct<size: long, tags: list<string>>>"}),
+            (self.protobuf, common | {"lines": "list<struct<size: long, tags: list<string>>>"}),
+            (self.json, common | {"lines": "list<struct<size: long, tags: list<string>>>"}),
         ]
 
     def commit(self) -> None:
@@ -69,7 +72,7 @@ class Evolution:
         codec = avro(self.cluster.registry, record(
             "Row", n="int", id=whole, name="string", lines=array(line), changed="string" if version == 2 else "int", ratio=real,
             price=decimal([5, 15, 30][version]), by_name={"type": "map", "values": real},
-            **({"added": "string"} if version else {"removed": "boolean"})))
+            **({"added": "string"} if version else {"removed": "boolean"})), adjust=WIDENED)
         for value in values:
             n = value["n"]
             price = Decimal(["-1.28", "1.28", "-0.01", "2.56"][n % 4]) * 10**(11 * version - version // 2)
@@ -82,7 +85,7 @@ class Evolution:
               int32 n = 1; {whole} id = 2; string name = 3; repeated Line lines = 4; {"string" if version == 2 else "int32"} changed = 5;
               {"string added = 7;" if version else "bool removed = 6;"}
             }}
-            message Line {{ {whole} size = 1; {"repeated string tags = 2;" if version else ""} }}""")
+            message Line {{ {whole} size = 1; {"repeated string tags = 2;" if version else ""} }}""", adjust=WIDENED)
         for value in values:
             self.protobuf.write(codec, value)
 
@@ -91,6 +94,7 @@ class Evolution:
         text = {"type": "string"}
         line = {"type": "object", "properties": {"size": whole} | ({"tags": array(text)} if version else {})}
         properties = {"n": whole, "id": whole, "name": text, "lines": array(line), "changed": text if version == 2 else whole}
-        codec = json_schema(self.cluster.registry, properties | ({"added": text} if version else {"removed": {"type": "boolean"}}))
+        properties |= {"added": text} if version else {"removed": {"type": "boolean"}}
+        codec = json_schema(self.cluster.registry, properties, adjust=WIDENED)
         for value in values:
             self.json.write(codec, value)

@@ -32,7 +32,7 @@ class Table:
         self.revision = 0
         self.lineages: dict[int, tuple[int, int]] = {}  # the row id and the sequence number of each revision that an engine has shown
 
-    def put(self, key: int, score: int | str = 1) -> None:
+    def put(self, key: int, score: float = 1) -> None:
         self.revision += 1
         self.wanted[key] = {"id": key, "revision": self.revision, "note": self.random.randbytes(500).hex()}
         self.topic.write(None, json.dumps(self.wanted[key] | {"score": score}).encode(), str(key).encode())
@@ -88,7 +88,7 @@ class Table:
         print(f"{what}: compared {len(self.wanted)} rows, with {vectors} deletion vectors and after {self.merges()} merges", flush=True)
 
     def rewrite(self) -> None:
-        self.put(KEYS * 100, score="high")  # a stray value
+        self.put(KEYS * 100, score=0.5)  # widens the column
         self.topic.await_table()
         cpnode("table", "rewrite", self.topic.name, "--yes")
         wait_until("the rewrite has ended", lambda: self.topic.describe().get("rewritten", 0) > 0)

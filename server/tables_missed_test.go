@@ -54,6 +54,17 @@ func TestARewriteCountsTheMissedRowsAgain(t *testing.T) {
 	})
 }
 
+func TestARewriteKeepsAnEmptyColumnWhoseFieldHasStrayValues(t *testing.T) {
+	testbed.Run(t, func(t *testbed.Bed) {
+		n := startJSONTable(t, false)
+		n.commit(`{"n": false, "who": "ada"}`)
+		n.erase(n.commit(`{"N": 10, "who": "bob"}`), "ada", "who")
+		n.configure("table.column.types", "n:long")
+		require.Equal(t, "0", missedOf(n.rewrite()))
+		require.Equal(t, []any{int64(10)}, column(n.rows(), "n"))
+	})
+}
+
 func TestATableThatIsOutOfColumnsSaysSoAndGetsRoomBack(t *testing.T) {
 	testbed.Run(t, func(t *testbed.Bed) {
 		n := startJSONTable(t, false)

@@ -2,12 +2,17 @@ package convert
 
 import (
 	"context"
+	"encoding/json/jsontext"
 	"errors"
+	"maps"
 	"slices"
+	"strings"
 
 	"github.com/cpnode/cpnode/tables/internal/columns"
 	"github.com/cpnode/cpnode/tables/internal/datafile"
+	"github.com/cpnode/cpnode/tables/internal/declared"
 	"github.com/cpnode/cpnode/tables/internal/iceberg"
+	"github.com/cpnode/cpnode/tables/internal/missed"
 )
 
 // EmptySearch finds the inferred columns that have no value in any of a table's files, so that a rewrite can drop them.
@@ -21,6 +26,8 @@ type EmptySearch struct {
 	// schemaIDs holds the ids of the columns _kafka.schema_id and _kafka.schema_name. If any row has a value there, the table's columns are
 	// not all inferred, and no column is dropped.
 	schemaIDs []int
+	// byPath has the ids of the candidates, by the spelling key of their paths.
+	byPath map[string][]int
 }
 
 // NewEmptySearch returns a search for inferred columns without any value, which a rewrite can drop. A field may lose its only column in two
@@ -32,6 +39,13 @@ func NewEmptySearch(folder *iceberg.Folder, table *iceberg.Table, config map[str
 	s := &EmptySearch{folder: folder, table: table, mayDropField: func(id int) bool { return isFull || table.MayHaveEmptied(id) }}
 	if Infers(config) {
 		s.empty = schema.DropCandidates(s.mayDropField)
+	}
+	s.byPath = map[string][]int{}
+	for _, path := range schema.Paths(func(c *columns.Column) bool { return s.empty[c.ID] }) {
+		key := declared.SpellingKey(path)
+		for _, c := range schema.Find(path) {
+			s.byPath[key] = append(s.byPath[key], c.Leaves()[0].ID)
+		}
 	}
 	for _, c := range slices.Concat(schema.Find("_kafka.schema_id"), schema.Find("_kafka.schema_name")) {
 		s.schemaIDs = append(s.schemaIDs, c.ID)
@@ -84,6 +98,11 @@ func (s *EmptySearch) search(ctx context.Context, files []iceberg.Entry) error {
 	filled := make([][]int, len(files))
 	err := inParallel(ctx, len(files), func(ctx context.Context, i int) (err error) {
 		filled[i], err = s.filledIn(ctx, &files[i])
+		if err != nil {
+			return err
+		}
+		strays, err := s.straysIn(ctx, &files[i], filled[i])
+		filled[i] = append(filled[i], strays...)
 		return err
 	})
 	for _, id := range slices.Concat(filled...) {
@@ -112,4 +131,31 @@ func (s *EmptySearch) filledIn(ctx context.Context, e *iceberg.Entry) ([]int, er
 	}
 	live, err := s.folder.FilledColumns(ctx, &e.File, selected, deleted.Others(e.File.Rows))
 	return append(slices.DeleteFunc(filled, func(id int) bool { return s.empty[id] }), live...), err
+}
+
+// straysIn returns the ids of the candidates whose fields have values in a file's _kafka.other_fields. Such a column must stay, because a
+// rewrite can restore those values only to an existing column, and a later column of the field would silently lack them. filled lists the
+// columns in which the file has values.
+func (s *EmptySearch) straysIn(ctx context.Context, e *iceberg.Entry, filled []int) ([]int, error) {
+	root := s.table.Schema().Root
+	otherFields := root.Children[columns.Kafka].Children[columns.OtherFields]
+	if !slices.Contains(filled, otherFields.ID) {
+		return nil, nil
+	}
+	deleted, err := s.folder.ReadDeletes(ctx, e)
+	if err != nil {
+		return nil, err
+	}
+	found := map[int]bool{}
+	selected := root.Select(func(c *columns.Column) bool { return c == otherFields })
+	err = s.folder.Scan(ctx, &e.File, selected, datafile.Selection{Only: deleted.Others(e.File.Rows)}, func(row *iceberg.Row) error {
+		missed.EachValue(row.Value.Items[0].Items[0].Bytes, func(path []string, _ jsontext.Value) bool {
+			for _, id := range s.byPath[declared.SpellingKey(strings.Join(path, "."))] {
+				found[id] = true
+			}
+			return true
+		})
+		return nil
+	})
+	return slices.Collect(maps.Keys(found)), err
 }

@@ -3,6 +3,7 @@ package ops
 import (
 	"errors"
 	"maps"
+	"strings"
 
 	"github.com/cpnode/cpnode/internal/kafka/topicconfig"
 	"github.com/cpnode/cpnode/store"
@@ -54,9 +55,17 @@ type TableInfo struct {
 // ResourceName returns the topic name by which ACLs grant access to the table. A superseded table has a name that no topic can have.
 func (t *TableInfo) ResourceName() string {
 	if t.Superseded {
-		return "@" + t.TableID.String()
+		return tableResourcePrefix + t.TableID.String()
 	}
 	return t.TopicName
+}
+
+const tableResourcePrefix = "@"
+
+// IsTableResourceName reports whether a name in an ACL is one that ResourceName can return for a superseded table.
+func IsTableResourceName(name string) bool {
+	id, err := store.ParseTopicID(strings.TrimPrefix(name, tableResourcePrefix))
+	return err == nil && name == tableResourcePrefix+id.String()
 }
 
 // tableState returns the state of a table, and whether the table's topic is deleted.

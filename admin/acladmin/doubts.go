@@ -30,6 +30,8 @@ func patternDoubt(a ops.ACL) (doubt string, matchesNothing bool) {
 	switch {
 	case a.ResourceType == ops.ResourceCluster || (a.ResourceName == ops.Wildcard && a.PatternType == ops.PatternLiteral):
 		return "", false
+	case a.ResourceType == ops.ResourceTopic && a.PatternType == ops.PatternLiteral && ops.IsTableResourceName(name):
+		return "", false
 	case a.ResourceType == ops.ResourceTopic && ops.CheckTopicName(name) != nil:
 		return fmt.Sprintf("%q matches no topic, since none can have that name; %s", Pattern(a), forms), true
 	case strings.Contains(name, "*"):

@@ -23,7 +23,7 @@ const (
 // would be pending.
 //
 // The topic remembers the erasure until the topic has deleted the records from before the request. No later table of the topic
-// gets rows for the erased records.
+// gets rows for the erased records. The topic's dropped tables leave the trash, so that they cannot be restored with the erased rows.
 type EraseTableRowsRequest struct {
 	TableID store.TableID `json:"table_id"`
 	Columns []string      `json:"columns" default:"[]" doc:"Paths such as after.email; empty = the digests are of record keys."`
@@ -73,8 +73,31 @@ func (r *EraseTableRowsRequest) decide(tx *store.ReadTx, nowMs int64) (tableDeci
 		if err := tx.PutTable(r.TableID, t); err != nil || !rulesOf(&tx.ReadTx).remembersErasures() {
 			return err
 		}
+		if err := releaseDroppedTables(tx, t.TopicID, nowMs); err != nil {
+			return err
+		}
 		return rememberErasure(tx, r.TableID, &t, len(t.Erasures)-1)
 	}), nil
+}
+
+// releaseDroppedTables takes the dropped tables of a topic out of the trash, because they may have the rows of an erasure. The erasure
+// cannot be repeated in those tables: its digests are salted with one table's id, and its paths refer to that table's columns.
+func releaseDroppedTables(tx *store.WriteTx, topic store.TopicID, nowMs int64) error {
+	var dropped []tableRow
+	err := tx.Tables(store.TableID{}, func(id store.TableID, t *store.Table) (bool, error) { // maxTables bounds the scan
+		if t.TopicID == topic && t.PurgeAt != 0 && !t.Purging() {
+			dropped = append(dropped, tableRow{id, *t})
+		}
+		return true, nil
+	})
+	if err != nil {
+		return err
+	}
+	return each(dropped, func(t tableRow) error {
+		t.PurgeAt = min(t.PurgeAt, max(nowMs, 1))
+		t.Mark = purgeMark(tx, nowMs)
+		return tx.PutTable(t.id, t.Table)
+	})
 }
 
 // endsOfTable returns the high watermarks of a table's topic, which has a bounded number of partitions.

@@ -199,3 +199,21 @@ func TestErasedKeysCoverTheRecordsThatTheTableHasConverted(t *testing.T) {
 	c.recreateTable()
 	require.Equal(t, []int64{10}, c.remembered()[0].Ends)
 }
+
+func TestAnErasureTakesTheDroppedTablesOfItsTopicOutOfTheTrash(t *testing.T) {
+	for level, undeletion := range map[uint64]ops.Code{12: ops.None, 13: ops.ResourceNotFound} {
+		c := newTabled(t, "")
+		c.level(level)
+		other := ops.CreateTopic{TopicID: secondTopic, TopicName: "other", NumPartitions: 1, Config: map[string]string{"table.enable": "true"}}
+		c.takes(&ops.CreateTopicsRequest{Topics: []ops.CreateTopic{other}}, c.now)
+		unrelated := c.find(ops.DescribeTableRequest{Name: "other"}).TableID
+		c.change(&ops.DropTableRequest{TableID: unrelated})
+		older := c.table().TableID
+		c.recreateTable()
+		require.Equal(t, ops.None, c.erase(1))
+		c.change(&ops.DropTableRequest{TableID: c.table().TableID})
+
+		require.Equal(t, undeletion, c.change(&ops.UndeleteTableRequest{TableID: older}), "level %d", level)
+		require.Equal(t, ops.None, c.change(&ops.UndeleteTableRequest{TableID: unrelated}))
+	}
+}

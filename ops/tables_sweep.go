@@ -40,7 +40,7 @@ func (r *AdvanceTableMark) decide(tx *store.ReadTx, nowMs int64) (tableDecision,
 		}
 		switch {
 		case r.Release:
-			t.Mark = markOf(tx, &store.Table{Version: math.MaxInt64}, nowMs)
+			t.Mark = purgeMark(tx, nowMs)
 		case t.Purging():
 			return tx.RemoveTable(r.TableID)
 		case t.Version > t.Mark.Version || t.Purged < t.Erased:
@@ -50,4 +50,9 @@ func (r *AdvanceTableMark) decide(tx *store.ReadTx, nowMs int64) (tableDecision,
 		}
 		return tx.PutTable(r.TableID, t)
 	}), nil
+}
+
+// purgeMark returns the mark of a table that leaves the trash. The mark covers all files.
+func purgeMark(tx *store.WriteTx, nowMs int64) store.TableMark {
+	return markOf(tx, &store.Table{Version: math.MaxInt64}, nowMs)
 }

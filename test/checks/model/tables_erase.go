@@ -60,8 +60,20 @@ func (m *Model) eraseTableRows(r eraseTableRows) (any, string) {
 	if e := (topicErasure{x.TopicID, ends}); m.cfg.FeatureLevel >= tableLifeLevel && !m.isObsolete(e) {
 		m.erasures = append(slices.Clip(m.erasures), e)
 	}
+	if m.cfg.FeatureLevel >= tableLifeLevel {
+		m.releaseDroppedTables(x.TopicID)
+	}
 	m.changed = true
 	return tableResult{noError}, ""
+}
+
+func (m *Model) releaseDroppedTables(topic topicID) {
+	for _, x := range m.tables {
+		if x.TopicID == topic && m.tableState(x) == "dropped" {
+			x.PurgeAt = min(x.PurgeAt, m.now)
+			x.mark = never
+		}
+	}
 }
 
 func (m *Model) getTableErasures(r tableRef) (any, string) {

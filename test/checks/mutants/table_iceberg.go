@@ -30,6 +30,8 @@ var icebergMutations = []mutation.Row{
 		" && !r.Incomplete", "", test("./ops", "TestPurgedFollowsTheMark")},
 	{"idle table is not swept again for its erased rows", "ops/tables_sweep.go",
 		" || t.Purged < t.Erased", "", test("./ops", "TestPurgedFollowsTheMark")},
+	{"dropped table returns with erased rows", "ops/tables_erase.go",
+		"t.Mark = purgeMark(tx, nowMs)", "", test("./ops", "TestAnErasureTakesTheDroppedTablesOfItsTopicOutOfTheTrash")},
 	{"table takes any number of digests", "ops/tables_erase.go",
 		" || digests > maxWaitingDigests", "", test("./ops", "TestTheErasuresThatWaitAreBounded")},
 	{"table changes its mode", "ops/tables.go",

@@ -85,6 +85,27 @@ k5={"to": {"email": "eve@example.com"}}
 	}
 }
 
+func TestAnErasureReportsTheOtherTablesOfItsTopic(t *testing.T) {
+	t.Parallel()
+	s, at := startErasingNode(t, tableNodeConfig(t, t.TempDir()))
+	const enable = " orders --config table.enable=true"
+	runSteps(t, []step{
+		{exitOK, "", "topic create" + enable + at, ""},
+		{exitOK, "", "topic delete orders --yes" + at, ""},
+		{exitOK, "", "topic create" + enable + at, ""},
+		{exitOK, "ada=tea\n", "topic produce orders -K =" + at, ""},
+	})
+	dropped := awaitTable(t, s, func(table *ops.DescribeTableResponse) bool { return table.Totals.Rows == 1 }).TableID.String()
+	runSteps(t, []step{
+		{exitOK, "", "table drop orders --yes" + at, ""},
+		{exitOK, "", "topic alter" + enable + at, ""},
+		{exitOK, "", "table erase orders --key ada --dry-run" + at, "does not cover table kafka.orders_old "},
+		{exitOK, "", "table erase orders --key ada --yes" + at, "permanently deletes the topic's earlier table .*" + dropped},
+		{exitOK, "", "table drop orders --yes" + at, ""},
+		{exitFailed, "", "table undelete " + dropped + at, "no such table in the trash"},
+	})
+}
+
 func TestErasingNeedsReadAndDeleteOnTheTopic(t *testing.T) {
 	t.Parallel()
 	c := tableNodeConfig(t, t.TempDir())

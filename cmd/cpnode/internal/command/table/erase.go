@@ -66,7 +66,8 @@ row. A key with several fields is a JSON object, and --key-format specifies bina
 keys. Use --file to keep keys and values out of the shell history. Requires the
 permissions read and delete on the topic.
 
-A column covers all spellings of its name, such as Email for email.`,
+A column covers all spellings of its name, such as Email for email. An erasure
+permanently deletes the topic's dropped tables, which may have the same rows.`,
 		Example: `  cpnode table erase customers --key 1042
   cpnode table erase clicks --key 1042 --key-format long
   cpnode table erase orders --column buyer.email --value ada@example.com --dry-run
@@ -105,6 +106,9 @@ func (e *erasure) run(ctx context.Context, name string) error {
 	e.warnOfUncounted()
 	e.warnOfUnmatched(values)
 	e.warnOfNames()
+	if err := e.warnOfOtherTables(ctx); err != nil {
+		return err
+	}
 	found := e.describeCount(len(values))
 	if e.dryRun {
 		return e.print(func(p *output.Printer) { p.Line(found + "; " + e.describeHistory() + "; nothing was changed") })
@@ -264,6 +268,10 @@ func erasureAwaitsBacklog(t *ops.DescribeTableResponse) bool {
 }
 
 func backlogNote(t *ops.DescribeTableResponse) string {
+	if t.Finishing { // the topic's name may now belong to another topic
+		return fmt.Sprintf("waits until the table has the last records of its deleted topic; `%s topic delete %s --now` drops those "+
+			"records, and lets the erasure proceed", cli.Program, t.TopicID)
+	}
 	return fmt.Sprintf("waits until the table has the earlier records; `%s topic alter %s --config table.enable=false` pauses the "+
 		"table, and lets the erasure proceed without those records", cli.Program, t.TopicName)
 }

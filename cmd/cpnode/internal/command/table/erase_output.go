@@ -38,6 +38,11 @@ type erasureResult struct {
 	// OtherSpellings are the fields that differ from Columns only in spelling, if any of them keeps a value that was to be erased.
 	OtherSpellings []string `json:"other_spellings,omitzero"`
 
+	// DeletedTables are the topic's dropped tables, which the erasure deletes permanently.
+	DeletedTables []store.TableID `json:"deleted_tables,omitzero"`
+	// OtherTables may have the same rows, but the erasure does not cover them.
+	OtherTables []store.TableID `json:"other_tables,omitzero"`
+
 	isOfEarlierRelease bool // a node that has counted
 }
 
@@ -250,8 +255,10 @@ func (e *erasure) printOtherCopies(p *output.Printer) {
 }
 
 func (e *erasure) printResumption(p *output.Printer) {
-	// From feature level 13 on, the topic remembers the erasure, so a resumed table omits the erased records.
-	if e.table.State == ops.TableActive || e.table.State == ops.TableDetached || e.table.HasLevel13 {
+	// From feature level 13 on, the topic remembers the erasure, so a resumed table omits the erased records. No erasure is
+	// requested for a table without a commit.
+	isRemembered := e.table.HasLevel13 && e.result.Erasure != 0
+	if e.table.State == ops.TableActive || e.table.State == ops.TableDetached || isRemembered {
 		return
 	}
 	p.Linef("the table is %s, and is missing %s of its topic; it adds those records when it is resumed, so erase again then",

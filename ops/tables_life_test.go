@@ -204,7 +204,8 @@ func TestAnErasureTakesTheDroppedTablesOfItsTopicOutOfTheTrash(t *testing.T) {
 	for level, undeletion := range map[uint64]ops.Code{12: ops.None, 13: ops.ResourceNotFound} {
 		c := newTabled(t, "")
 		c.level(level)
-		other := ops.CreateTopic{TopicID: secondTopic, TopicName: "other", NumPartitions: 1, Config: map[string]string{"table.enable": "true"}}
+		other := ops.CreateTopic{TopicID: secondTopic, TopicName: "other", NumPartitions: 1}
+		other.Config = map[string]string{"table.enable": "true"}
 		c.takes(&ops.CreateTopicsRequest{Topics: []ops.CreateTopic{other}}, c.now)
 		unrelated := c.find(ops.DescribeTableRequest{Name: "other"}).TableID
 		c.change(&ops.DropTableRequest{TableID: unrelated})

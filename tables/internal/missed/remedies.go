@@ -52,7 +52,8 @@ func (f Field) describe(t Table) string {
 			"still has them; to prevent further gaps, give the topic a retention that is longer than any pause or lag of the table"
 	case f.Cause == Undecoded:
 		return "some records are not decoded, and _kafka.error has the reason; erase the malformed records by key, " +
-			"or register the schema that the records refer to; for copies of another topic's records, set table.value.subject; " + earlierRows
+			"or register the schema that the records refer to; for copies of another topic's records, " +
+			"set table.value.subject; " + earlierRows
 	}
 	return f.describeForUpserts()
 }

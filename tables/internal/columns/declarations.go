@@ -23,13 +23,13 @@ func (s *Schema) Declarations(all []columntypes.Declaration) *declared.Field {
 	return tree
 }
 
-// declaredColumns returns the columns of each declared field, under all spellings.
+// declaredColumns returns the columns of each declared field, under all spellings and in all forms.
 func (s *Schema) declaredColumns(tree *declared.Field) map[*declared.Field][]*Column {
 	found := map[*declared.Field][]*Column{}
 	var visit func(parent *Column, fields *declared.Field)
 	visit = func(parent *Column, fields *declared.Field) {
 		for _, group := range parent.withinLists().fields() {
-			field := fields.Find(group[0].Source)
+			field := fields.Find(group[0].Source).Nested()
 			if field == nil || group[0].Plain {
 				continue
 			}

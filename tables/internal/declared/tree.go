@@ -50,6 +50,9 @@ type Field struct {
 	// isPending means that the table has no column for the field yet, so the field's new column will get the declared type. A struct is
 	// pending if any field within the struct is pending.
 	isPending bool
+	// dotted holds the dotted forms of the fields within Fields. nested is set in such a form. See forms.go.
+	dotted []*Field
+	nested *Field
 }
 
 // NewTree returns the root of all declared fields. No field is pending.
@@ -63,6 +66,7 @@ func NewTree(declarations []columntypes.Declaration) *Field {
 		f.Declaration = d
 		f.Type = TypeOf(d.Type)
 	}
+	root.addDottedForms()
 	return root
 }
 
@@ -76,7 +80,7 @@ func (f *Field) ensure(name string) *Field {
 	return child
 }
 
-// Find returns the declared field with this name, or else the first with another spelling of the name, or else nil.
+// Find returns the declared field with this name, or else the first with another spelling of the name, or else a dotted form, or nil.
 func (f *Field) Find(name string) *Field {
 	if f == nil || len(f.Fields) == 0 {
 		return nil
@@ -91,11 +95,14 @@ func (f *Field) Find(name string) *Field {
 			found = child
 		}
 	}
+	if found == nil {
+		return f.findDotted(name)
+	}
 	return found
 }
 
 // IsPending reports whether the field, or a field within it, gets its declared type as soon as a record has a value for it.
-func (f *Field) IsPending() bool { return f != nil && f.isPending }
+func (f *Field) IsPending() bool { return f != nil && f.Nested().isPending }
 
 // SetPending marks the declared fields for which hasNoColumn returns true as pending.
 func (f *Field) SetPending(hasNoColumn func(*Field) bool) {

@@ -67,8 +67,8 @@ func (n *node) takerOf(name string) string {
 	field := n.declarations.Find(name)
 	if len(n.spellings.takers) > 0 {
 		taker, exists := n.spellings.takers[declared.SpellingKey(name)]
-		// If the user has declared this spelling separately, the spelling gets a separate member.
-		isAnotherDeclaration := field.IsPending() && field != n.declarations.Find(taker)
+		// If the user has declared this spelling separately, the spelling gets a separate member. A dotted form is not declared itself.
+		isAnotherDeclaration := field.IsPending() && field == field.Nested() && field != n.declarations.Find(taker)
 		if exists && !isAnotherDeclaration {
 			return taker
 		}

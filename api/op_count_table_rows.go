@@ -30,7 +30,7 @@ type CountTableRowsRequest struct {
 	Digests ops.Bytes     `json:"digests" doc:"As in erase-table-rows."`
 	After   string        `json:"after" default:"" maxlen:"512" doc:"The next value of the previous response; empty = from the start."`
 
-	OtherSpellings bool `json:"other_spellings,omitzero" default:"false" doc:"Finds nothing, because an erasure covers all spellings."`
+	OtherSpellings bool `json:"other_spellings,omitzero" default:"false" doc:"Below level 13, find only unlisted spellings of columns."`
 }
 
 // CountTableRowsResponse is the count of a part of the table.
@@ -91,6 +91,9 @@ func (e *Embedded) countRowsOf(
 	hooks, err := e.tableHooksFor(t)
 	if err != nil {
 		return nil, err
+	}
+	if r.OtherSpellings && t.HasLevel13 { // every broker now covers all spellings
+		return &CountTableRowsResponse{Columns: []string{}}, nil
 	}
 	response, err := hooks.CountRows(ctx, &t.TableInfo, r)
 	if err != nil {

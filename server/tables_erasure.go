@@ -36,11 +36,12 @@ type tableReader struct {
 func (t *tableReader) count(
 	ctx context.Context, table *ops.TableInfo, r *api.CountTableRowsRequest,
 ) (response *api.CountTableRowsResponse, _ error) {
-	if r.OtherSpellings { // the command of release 0.8.0 asks for the spellings that an erasure would not cover, and there are none
-		return &api.CountTableRowsResponse{Columns: []string{}}, nil
+	countRows := t.store.CountRows
+	if r.OtherSpellings {
+		countRows = t.store.CountOtherSpellings
 	}
 	err := t.run(ctx, func() error {
-		count, err := t.store.CountRows(ctx, table, r.Erasure(), r.After)
+		count, err := countRows(ctx, table, r.Erasure(), r.After)
 		if err != nil {
 			return err
 		}

@@ -93,6 +93,20 @@ func (s Store) CountRows(ctx context.Context, t *ops.TableInfo, r *ops.EraseTabl
 	}, err
 }
 
+// CountOtherSpellings is CountRows for the rows that a broker of release 0.8.0 would miss, because they have a value under a spelling that
+// the request does not list. The result's Columns are the paths of those spellings.
+func (s Store) CountOtherSpellings(ctx context.Context, t *ops.TableInfo, r *ops.EraseTableRowsRequest, after string) (*RowCount, error) {
+	c, err := s.newCounter(ctx, t, after)
+	if err != nil {
+		return nil, err
+	}
+	c.search = erase.NewSpellingSearch(t.TableID, c.table.Schema(), &ops.TableErasure{Columns: r.Columns, Digests: r.Digests})
+	next, err := c.count(ctx)
+	return &RowCount{
+		Columns: c.search.OtherSpellings(), Rows: c.Rows, ByDigest: c.InOrder(r.Digests), HistoryThrough: c.historyThrough, Next: next,
+	}, err
+}
+
 // withOtherSpellings adds the columns of other spellings to an erasure's paths, as far as a request has capacity. A broker of release
 // 0.8.0 may run the erasure, and searches only the columns that the request lists.
 func withOtherSpellings(table *iceberg.Table, paths []string) []string {

@@ -70,6 +70,8 @@ type Search struct {
 	emptied *emptied
 	// keys is nil unless the search records the keys of the matching rows.
 	keys *erasedKeys
+	// spellings is nil unless the search is for the spellings that an erasure does not list.
+	spellings *spellings
 }
 
 // NewSearch returns a search for the given erasures, which must be ordered oldest first. The schema need not have the erasures' columns.
@@ -190,7 +192,7 @@ func (s *Search) find(ctx context.Context, folder *iceberg.Folder, e *iceberg.En
 // An undecoded row may contain a wanted value anywhere in its bytes. While queries return such a row, the erasure only reports the row to
 // the user. Once the row is gone, the user can no longer identify it, so it counts as a match.
 func (s *Search) isErased(seen *rowResult, isGone bool) bool {
-	mayHideValue := s.isByColumn() && seen.isUnsearched()
+	mayHideValue := s.isByColumn() && s.spellings == nil && seen.isUnsearched()
 	return len(seen.matches) > 0 || (isGone && mayHideValue)
 }
 
@@ -257,6 +259,10 @@ func (s *Search) searchValues(t *datum.Type, v *datum.Value, seen *rowResult) {
 // byNames returns a visitor for JSON text. The visitor searches the values at the requested paths.
 func (s *Search) byNames(seen *rowResult) visitor {
 	return func(names []string, value jsontext.Value) {
+		if s.spellings != nil {
+			s.searchSpellings(names, value, seen)
+			return
+		}
 		for path, digests := range s.byPath {
 			if s.paths[path].leadsTo(names) {
 				seen.hasValue = true

@@ -78,6 +78,10 @@ func (s *Search) searchRemoved(
 	search := s
 	if parent.SchemaID != s.schema.ID {
 		search = NewSearch(s.table, h.Table.SchemaOf(parent), s.erasures)
+		if s.spellings != nil {
+			search = NewSpellingSearch(s.table, h.Table.SchemaOf(parent), &s.erasures[0])
+			search.spellings = s.spellings
+		}
 		search.emptied = s.emptied
 	}
 	removed = slices.DeleteFunc(removed, func(e iceberg.Entry) bool { return e.SequenceNumber >= h.Below })

@@ -206,7 +206,7 @@ func (e *erasure) describeHistory() string {
 func (e *erasure) printOutcome(p *output.Printer, found string) {
 	name := e.name()
 	if others := e.result.OtherSpellings; len(others) > 0 {
-		p.Linef("the erasure is incomplete: %s; run the command again", describeSpellings(others))
+		p.Linef("the erasure is incomplete: %s; run the command again with those fields in --column", describeSpellings(others))
 	}
 	if e.result.Ended {
 		p.Linef("erased %s from table %s; no query finds them, not even by time travel", output.Counted(e.result.Removed, "row"), name)

@@ -9,8 +9,11 @@ import (
 	"github.com/cpnode/cpnode/api"
 )
 
-// A node of release 0.8.0 covers only the spellings that an erasure lists, and reports the others on request. A later node covers all
-// spellings, and reports none.
+// A broker of release 0.8.0 covers only the spellings that an erasure lists. Below feature level 13, a node therefore reports the other
+// spellings on request, and the command lists them.
+
+// maxErasureColumns is the most paths that an erasure request can have.
+const maxErasureColumns = 8
 
 // findOtherSpellings returns the other spellings of the erasure's columns, if any of them has a value that is to be erased.
 func (e *erasure) findOtherSpellings(ctx context.Context, columns []string) (paths []string, _ error) {
@@ -39,11 +42,27 @@ func (e *erasure) countAllSpellings(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	e.columns = append(e.columns, others...)
-	err = e.count(ctx)
+	given := len(e.columns)
+	e.columns = fitColumns(e.columns, others)
+	if err := e.count(ctx); err != nil {
+		return err
+	}
 	// A count replaces the name of a member of _kafka.other_fields with the name of a column that has another spelling.
-	e.result.Columns = slices.Compact(slices.Sorted(slices.Values(slices.Concat(e.result.Columns, others))))
-	return err
+	counted := e.result.Columns
+	e.result.Columns = fitColumns(nil, slices.Concat(counted[:min(given, len(counted))], others, counted))
+	slices.Sort(e.result.Columns)
+	return nil
+}
+
+// fitColumns appends further paths to an erasure's paths, as far as a request has capacity. checkOtherSpellings reports the values that
+// remain under an omitted path.
+func fitColumns(paths, further []string) []string {
+	for _, path := range further {
+		if len(paths) < maxErasureColumns && !slices.Contains(paths, path) {
+			paths = append(paths, path)
+		}
+	}
+	return paths
 }
 
 // checkOtherSpellings searches again after the erasure has ended. The rows may have matched in both spellings, and the records that the

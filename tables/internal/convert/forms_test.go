@@ -44,6 +44,21 @@ func TestARewriteAppliesADeclarationToADottedField(t *testing.T) {
 	})
 }
 
+func TestARewriteRecoversAStrayValueInAnotherForm(t *testing.T) {
+	for rounds, rows := range map[string]string{
+		`{"l":{"v":1}} ; {"L.v":"x"}`:                     `{"v":"1"} | {"v":"x"}`,
+		`{"l.v":1,"l":{"w":2}} ; {"l":{"v":"x","w":"y"}}`: `"1" {"w":2} | "x" {"w":null} rest {"l":{"w":"y"}}`,
+		`[{"l.v":1}] ; [{"l":{"v":"x"}},{"l.v":2}]`:       `[{"l_v":"1"}] | [{"l_v":"x"},{"l_v":"2"}]`,
+	} {
+		atLevel13(t, func(t *testing.T, x *upsertTable) {
+			x.sendRounds(rounds)
+			x.declare("l.v:string,a.l.v:string")
+			x.rewrite()
+			require.Equal(t, rows, x.describeRows())
+		})
+	}
+}
+
 func TestADeclarationAppliesToADottedFieldOfASchema(t *testing.T) {
 	atLevel13(t, func(t *testing.T, x *upsertTable) {
 		x.declare("l.v:string")

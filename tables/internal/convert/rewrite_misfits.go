@@ -29,10 +29,12 @@ type misfits struct {
 	types map[string]*datum.Type
 	// joinsSpellings means that undeclared columns also take all spellings of their names.
 	joinsSpellings bool
+	// forms caches the index of each scope within stored, by the scope's first field.
+	forms map[*datum.Field]formIndex
 }
 
 func newMisfits(schema *columns.Schema, stored *datum.Type) *misfits {
-	return &misfits{stored, schema.Convertible(stored), map[string]*datum.Type{}, schema.OneColumnPerField}
+	return &misfits{stored, schema.Convertible(stored), map[string]*datum.Type{}, schema.OneColumnPerField, map[*datum.Field]formIndex{}}
 }
 
 // restore returns a stored row with its misfits moved from _kafka.other_fields back to their fields as JSON text, so that they can be
@@ -49,7 +51,8 @@ func (m *misfits) restore(row *datum.Value) typedRow {
 	own := datum.Nested(row.Items[columns.Builtins:])
 	rest := layersOf(otherFields.Bytes)
 	for i, members := range rest { // older text may be only a leftover of a value, so it comes last
-		rest[i] = r.takeMembers("", m.stored.Fields[columns.Builtins:], &own, members)
+		fields := m.stored.Fields[columns.Builtins:]
+		rest[i] = r.takeForms(scope{"", fields, &own}, r.takeMembers("", fields, &own, members))
 	}
 	if len(r.columns) == 0 {
 		return restored
@@ -184,6 +187,11 @@ func (r *restoration) takeElements(path string, element *datum.Field, v *datum.V
 	isEmpty := true
 	for i := range elements {
 		left := r.take(path, element, &v.Items[i], elements[i])
+		if element.Type.Kind == datum.Struct && v.Items[i].Present && left.Kind() == '{' {
+			if members := splitRow(left); len(members) > 0 {
+				left = objectOf(r.takeForms(scope{path + ".", element.Type.Fields, &v.Items[i]}, members))
+			}
+		}
 		isEmpty = isEmpty && left == nil
 		if left == nil {
 			left = jsontext.Value("null")

@@ -85,6 +85,13 @@ func TestAWideningKeepsEveryValue(t *testing.T) {
 			[]string{typedAs("int64", "9007199254740993"), typedAs("double", "0.5"), typedAs("double", "1.5")}, "decimal(38, 18)",
 			[]string{"9.007199254740993e+15", "0.5", "1.5"},
 		},
+		"an integer that a double would round": {
+			[]string{`{"x": 0.5}`, `{"x": 9007199254740993}`, `{"x": 0.25}`, typedAs("string", `"a"`)}, "string",
+			[]string{"0.5", "9007199254740993", "0.25", "a"},
+		},
+		"an integer that was printed from a double": {
+			[]string{`{"x": 0.5}`, `{"x": 12345678901234567000}`}, "double", []string{"0.5", "1.2345678901234567e+19"},
+		},
 		"a larger scale": {[]string{decimal(1025, 10, 2), decimal(205001, 12, 4)}, "decimal(12, 4)", []string{"10.25", "20.5001"}},
 		"one digit after another": {
 			[]string{decimal(11, 9, 1), decimal(101, 10, 2), decimal(1001, 11, 3), decimal(10001, 12, 4)}, "decimal(17, 9)",
@@ -118,6 +125,24 @@ func TestAWideningKeepsEveryValue(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestADoubleWidensForAnIntegerOnlyIfADecimalHoldsItsValues(t *testing.T) {
+	testbed.Run(t, func(t *testbed.Bed) {
+		n := startJSONTable(t, false)
+		n.commit(`{"tiny": 1e-30, "id": 0.5, "ids": [0.5]}`)
+		for _, missed := range []string{"1 tiny:inexact", "2 tiny:inexact"} {
+			table := n.commit(`{"tiny": 9007199254740993, "id": "9007199254740993", "ids": [9007199254740993]}`)
+			require.Equal(t, missed, missedOf(table))
+		}
+		types := n.metadata().Schema().Types()
+		require.Equal(t, "double", types["tiny"])
+		require.Equal(t, "decimal(38, 18)", types["id"])
+		require.Contains(t, column(n.rows(), "tiny"), 1e-30)
+
+		n.commit(`{"schema": {"type": "struct", "fields": [{"field": "id", "type": "string"}]}, "payload": {"id": "a"}}`)
+		require.ElementsMatch(t, []any{"0.5", "9007199254740993", "9007199254740993", "a"}, column(n.rows(), "id"))
+	})
 }
 
 // manyDays is the number of files that fillDays adds: one file for each day.

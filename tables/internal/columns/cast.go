@@ -2,6 +2,7 @@ package columns
 
 import (
 	"math/big"
+	"strings"
 
 	"github.com/cpnode/cpnode/internal/kafka/datum"
 	"github.com/cpnode/cpnode/tables/internal/connect"
@@ -32,6 +33,11 @@ func (c *Column) CastFrom(field string, t *datum.Type) Cast {
 		return func(_ *datum.Arena, v *datum.Value) datum.Value { return datum.Bytes(datum.AppendPresent(nil, t, v)) }
 	case c.Kind == datum.String && t.Kind == datum.Binary:
 		return func(a *datum.Arena, v *datum.Value) datum.Value { return a.String(field, v.Bytes) }
+	// The records have not had the zeros of such a scale, and an id must equal the same id in later text.
+	case c.Kind == datum.String && isFinalDecimal(t) && t.Scale > 0:
+		return func(_ *datum.Arena, v *datum.Value) datum.Value {
+			return datum.Bytes([]byte(strings.TrimSuffix(strings.TrimRight(datum.TextOf(t, v), "0"), ".")))
+		}
 	case c.Kind == datum.String:
 		return func(_ *datum.Arena, v *datum.Value) datum.Value { return datum.Bytes([]byte(datum.TextOf(t, v))) }
 	case c.Kind == datum.Double && isExactNumber:

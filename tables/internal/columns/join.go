@@ -12,9 +12,17 @@ import (
 // untyped is the Semantic of a column that was created while its table ignored Kafka Connect's types.
 const untyped = "cpnode.Untyped"
 
-// finalType is the Semantic of a decimal or binary column that a widening has created because no type could hold all values exactly. Such a
-// column converts the values of its own family, instead of widening again.
+// finalType is the Semantic of a column whose type a widening has chosen because no type could hold all values exactly. Such a column
+// converts the values of its own family, instead of widening again.
 const finalType = "cpnode.Final"
+
+// ExactDecimal returns the type that a field needs if its double column would round an integer. The column widens to this type only if the
+// type holds all stored values (see ChooseType).
+func ExactDecimal() *datum.Type {
+	return &datum.Type{Kind: datum.Decimal, Precision: datum.MaxPrecision, Scale: connect.CappedScale, Semantic: finalType}
+}
+
+func isFinalDecimal(t *datum.Type) bool { return t.Kind == datum.Decimal && t.Semantic == finalType }
 
 // upgrade returns the Cast from an untyped column's values to the field's current type, or nil if there is no such Cast. For example, a
 // legacy table stored a Debezium date as an int, which the Cast converts to a date.
@@ -79,7 +87,7 @@ func join(earlier, later *datum.Type) *datum.Type {
 	switch {
 	case declared.Is(earlier.Semantic), earlier.Semantic == finalType && slices.Contains(familyOf(earlier.Kind), later.Kind):
 		return earlier
-	case declared.Is(later.Semantic) || upgrade(earlier, later) != nil:
+	case declared.Is(later.Semantic), upgrade(earlier, later) != nil, isFinalDecimal(later) && slices.Contains(numbers, earlier.Kind):
 		return later
 	}
 	joined := &datum.Type{Kind: joinKinds(earlier.Kind, later.Kind)}

@@ -80,7 +80,7 @@ func mayLose(from, to *datum.Type) bool {
 	case to.Kind == datum.Double:
 		return from.Kind == datum.Long || from.Precision > doubleDigits
 	case to.Kind == datum.Decimal:
-		return digitsBeforePoint(from) > digitsBeforePoint(to)
+		return from.Kind == datum.Float || from.Kind == datum.Double || digitsBeforePoint(from) > digitsBeforePoint(to)
 	}
 	return from.Kind == datum.Binary && to.Kind == datum.String
 }
@@ -153,12 +153,16 @@ func (j *Join) IsExact() bool { return !j.findings.isInexact && !j.findings.isSe
 var scaleSteps = []int{9, connect.CappedScale}
 
 // ChooseType sets the final Type of a result of JoinsSince, after a Survey has read all values of the join's columns. The type holds the
-// values of the first column exactly, and bounds how often the column can widen: at most four times to another number, and then to a string
+// values of the first column exactly, and bounds how often the column can widen: at most five times to another number, and then to a string
 // and to JSON text.
 func (j *Join) ChooseType() {
 	first, leaf := j.Columns[0].innermost(), innermostOf(j.Type)
 	isFloating := first.Kind == datum.Float || first.Kind == datum.Double
 	switch {
+	// The join is for ExactDecimal. The column stays a double permanently, so that no later integer causes another survey.
+	case isFinalDecimal(leaf) && isFloating && j.findings.isInexact:
+		*leaf = datum.Type{Kind: datum.Double, Semantic: finalType}
+	case isFinalDecimal(leaf):
 	case leaf.Kind == datum.Decimal:
 		j.chooseDecimal(leaf)
 	case !j.findings.isInexact || isFloating:

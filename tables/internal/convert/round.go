@@ -159,6 +159,9 @@ func (r *round) finish(ctx context.Context, result *Result) error {
 
 func newRound(job *Job) *round {
 	d := newDecoders(job)
+	if d.inference != nil {
+		d.inference.WidensDoubles = true
+	}
 	s := newShapes(job.Schema.WithDeclaredUnits(d.declarations), d)
 	if job.Schema.IsKeyed {
 		return &round{Job: job, decoders: d, shapes: s, sink: newUpserts(job, d, s)}

@@ -239,8 +239,10 @@ func (n *node) mayChangeFor(kind datum.Kind, text []byte) bool {
 		return true
 	case n.kind == datum.Long:
 		return kind != datum.Long || len(text) >= len(maxExactInteger)
+	case n.kind == datum.Double && n.column.Kind == datum.Double:
+		return !n.isFinal && len(text) >= len(maxExactInteger) && bytes.IndexByte(text, '.') < 0
 	}
-	return isNumber(n.kind) && n.column.Kind != datum.Double
+	return isNumber(n.kind)
 }
 
 // observePrimitive records the digits of a number, and whether a string decides the node's type.
@@ -256,6 +258,7 @@ func (in *Inference) observePrimitive(n *node, kind datum.Kind, text []byte) {
 		return
 	}
 	own, isValid := digitsOf(text)
+	own.isRounded = in.WidensDoubles && own.exceedsDouble && !n.digits.isRounded && isRoundedByDouble(text)
 	isNew := isValid && (!n.hasNumbers || n.digits.plus(own) != n.digits)
 	if !isNew || !in.isValidRecord() {
 		return

@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"github.com/cpnode/cpnode/internal/kafka/datum"
+	"github.com/cpnode/cpnode/tables/internal/columns"
 	"github.com/cpnode/cpnode/tables/internal/connect"
 )
 
@@ -14,6 +15,8 @@ type digits struct {
 	exceedsLong   bool
 	// exceedsDouble means that a number was written as an integer, and is too large for a double to hold exactly.
 	exceedsDouble bool
+	// isRounded means that a double would change the digits of such an integer. Only Inference.WidensDoubles sets it.
+	isRounded bool
 }
 
 const (
@@ -61,6 +64,13 @@ func digitsOf(text []byte) (d digits, isNumber bool) {
 	return d, d.before < maxDoubleDigits
 }
 
+// isRoundedByDouble reports whether a number differs from each way in which the nearest double can be printed.
+func isRoundedByDouble(text []byte) bool {
+	var a datum.Arena
+	a.Double("", string(text))
+	return len(a.Losses) > 0
+}
+
 func areDigits(text []byte) bool {
 	for _, c := range text {
 		if c < '0' || c > '9' {
@@ -72,12 +82,13 @@ func areDigits(text []byte) bool {
 
 func (d digits) plus(other digits) digits {
 	return digits{
-		max(d.before, other.before), max(d.after, other.after), d.exceedsLong || other.exceedsLong, d.exceedsDouble || other.exceedsDouble,
+		before: max(d.before, other.before), after: max(d.after, other.after), exceedsLong: d.exceedsLong || other.exceedsLong,
+		exceedsDouble: d.exceedsDouble || other.exceedsDouble, isRounded: d.isRounded || other.isRounded,
 	}
 }
 
-// widen returns the type that a column of type t needs for the numbers. The result is t if t suffices, or is not a number. A double never
-// widens, and rounds a number with too many digits.
+// widen returns the type that a column of type t needs for the numbers. The result is t if t suffices, or is not a number. A double widens
+// only for an integer, and rounds any other number with too many digits.
 func (d digits) widen(t *datum.Type) *datum.Type {
 	isLong := d.after == 0 && !d.exceedsLong
 	switch t.Kind {
@@ -91,8 +102,12 @@ func (d digits) widen(t *datum.Type) *datum.Type {
 			return d.wideDecimal()
 		}
 		return datum.Of(datum.Double)
-	case datum.Float:
-		if d != (digits{}) {
+	case datum.Float, datum.Double:
+		exact := columns.ExactDecimal()
+		switch {
+		case d.isRounded && d.before <= exact.Precision-exact.Scale && d.after <= exact.Scale:
+			return exact
+		case d != (digits{}) && t.Kind == datum.Float:
 			return datum.Of(datum.Double)
 		}
 	case datum.Decimal:

@@ -36,6 +36,8 @@ const (
 type Inference struct {
 	// JoinsNumbers lets a member with integers get a second field for fractions, even if the column limit has been reached.
 	JoinsNumbers bool
+	// WidensDoubles lets an integer that a double column would round ask for a decimal. The caller must then widen the column.
+	WidensDoubles bool
 
 	converts    bool // the rules of feature level 13 apply; see converted.go
 	root        *node

@@ -69,6 +69,10 @@ func (r *EraseTableRowsRequest) decide(tx *store.ReadTx, nowMs int64) (tableDeci
 	if len(t.Erasures) > maxWaitingErasures || digests > maxWaitingDigests {
 		return rejectTableChange(PolicyViolation, "the table has too many pending erasures; retry when they have completed"), nil
 	}
+	if displaces, err := displacesNeededDigests(tx, r.TableID, &t); displaces || err != nil {
+		return rejectTableChange(InvalidRequest, "the topic cannot remember more erasures of records that its table has not read; "+
+			"resume the table and let it catch up, or delete those records"), err
+	}
 	return acceptTableChange(func(tx *store.WriteTx) error {
 		if err := tx.PutTable(r.TableID, t); err != nil || !rulesOf(&tx.ReadTx).remembersErasures() {
 			return err

@@ -18,8 +18,51 @@ const (
 
 // rememberErasure adds a table's pending erasure with the index i to the erasures of the table's topic.
 func rememberErasure(tx *store.WriteTx, id store.TableID, t *store.Table, i int) error {
-	e := &store.TopicErasure{TableErasure: t.Erasures[i], TableID: id, Number: t.Erased + 1 + int64(i), Config: t.Config}
-	return remember(tx, t.TopicID, e)
+	return remember(tx, t.TopicID, pendingErasure(id, t, i))
+}
+
+func pendingErasure(id store.TableID, t *store.Table, i int) *store.TopicErasure {
+	return &store.TopicErasure{TableErasure: t.Erasures[i], TableID: id, Number: t.Erased + 1 + int64(i), Config: t.Config}
+}
+
+// displacesNeededDigests reports whether remembering a table's newest erasure would fold an erasure whose records the table has not read.
+// A floor applies only to a new table, so this table would convert the erased records.
+func displacesNeededDigests(tx *store.ReadTx, id store.TableID, t *store.Table) (bool, error) {
+	_, earlier, size, err := erasuresOfTopic(tx, t.TopicID)
+	if err != nil {
+		return false, err
+	}
+	size += pendingErasure(id, t, len(t.Erasures)-1).Size()
+	for partition, end := range floorOf(earlier[:erasuresToFold(earlier, size)]).Ends {
+		offset, err := tx.TableOffset(id, int32(partition))
+		if err != nil {
+			return false, err
+		}
+		l, exists, err := readableLog(tx, store.LogKey{Topic: t.TopicID, Partition: int32(partition)}, true)
+		if err != nil || (exists && max(offset.Next, l.LogStartOffset) < end) {
+			return true, err
+		}
+	}
+	return false, nil
+}
+
+// erasuresOfTopic returns the erasures of a topic, oldest first, and their total size.
+func erasuresOfTopic(tx *store.ReadTx, topic store.TopicID) (keys []store.ErasureKey, all []*store.TopicErasure, size int, _ error) {
+	err := tx.ErasuresOfTopic(topic, func(k store.ErasureKey, e *store.TopicErasure) (bool, error) {
+		keys = append(keys, k)
+		all = append(all, e)
+		size += e.Size()
+		return true, nil
+	})
+	return keys, all, size, err
+}
+
+// erasuresToFold returns how many of the oldest erasures must lose their digests, so that size falls to maxRememberedBytes.
+func erasuresToFold(earlier []*store.TopicErasure, size int) (folded int) {
+	for ; folded < len(earlier) && size > maxRememberedBytes; folded++ {
+		size -= earlier[folded].Size()
+	}
+	return folded
 }
 
 // rememberErasedKeys adds an erasure with the number 0, which covers all records that an upsert table has converted for some keys.
@@ -44,15 +87,8 @@ func remember(tx *store.WriteTx, topic store.TopicID, e *store.TopicErasure) err
 	if isNeeded, err := hasErasedRecords(&tx.ReadTx, topic, e); err != nil || !isNeeded {
 		return err
 	}
-	var keys []store.ErasureKey
-	var earlier []*store.TopicErasure
-	size := e.Size()
-	err := tx.ErasuresOfTopic(topic, func(k store.ErasureKey, e *store.TopicErasure) (bool, error) {
-		keys = append(keys, k)
-		earlier = append(earlier, e)
-		size += e.Size()
-		return true, nil
-	})
+	keys, earlier, size, err := erasuresOfTopic(&tx.ReadTx, topic)
+	size += e.Size()
 	// Erased keys only supplement a requested erasure, so a bulk erasure's keys must not displace requests.
 	if isOptional := e.Number == 0; err != nil || (isOptional && size > maxRememberedBytes/2) {
 		return err
@@ -61,13 +97,9 @@ func remember(tx *store.WriteTx, topic store.TopicID, e *store.TopicErasure) err
 	if len(keys) > 0 {
 		next.Sequence = keys[len(keys)-1].Sequence + 1
 	}
-	// An erasure is never rejected for lack of space, and never forgotten early. Instead, the oldest erasures become one floor, which
-	// has no digests. A new table begins at the floor, and so omits all records that those erasures cover.
-	folded := 0
-	for ; folded < len(earlier) && size > maxRememberedBytes; folded++ {
-		size -= earlier[folded].Size()
-	}
-	if folded > 0 {
+	// An erasure is never forgotten early. If space runs out, the oldest erasures become one floor, which has no digests.
+	// A new table begins at the floor, and so omits all records that those erasures cover.
+	if folded := erasuresToFold(earlier, size); folded > 0 {
 		if err := each(keys[:folded-1], tx.RemoveTopicErasure); err != nil {
 			return err
 		}

@@ -173,8 +173,15 @@ func TestANewTableBeginsAfterTheErasuresThatDoNotFit(t *testing.T) {
 	c := newCurrentTable(t)
 	const fitting = 13
 	for erased := range int64(fitting + 2) {
+		if erased == fitting {
+			require.Equal(t, ops.InvalidRequest, c.erase(20_000), "the table has not read the records of the first erasure")
+			catchUp := c.request(c.table().Version, 10, 40)
+			catchUp.Erased = erased
+			require.Equal(t, ops.None, c.change(catchUp))
+		}
 		require.Equal(t, ops.None, c.erase(20_000))
-		commit := c.request(c.table().Version, 10, 10)
+		commit := c.request(c.table().Version, 0, 0)
+		commit.Ranges = nil
 		commit.Erased = erased + 1
 		require.Equal(t, ops.None, c.change(commit))
 		c.write(1)

@@ -183,7 +183,8 @@ func (j *Join) chooseDecimal(leaf *datum.Type) {
 			*leaf = j.finalDecimal(scale)
 			return
 		}
-		scale = scaleSteps[step]
+		// A step must not cost digits before the point: the Survey has read only the columns that the narrowest type may not hold.
+		scale = max(scale, min(scaleSteps[step], datum.MaxPrecision-digits))
 	}
 	if digits+scale > datum.MaxPrecision {
 		*leaf = j.finalDecimal(scale)

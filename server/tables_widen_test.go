@@ -105,6 +105,9 @@ func TestAWideningKeepsEveryValue(t *testing.T) {
 		"bytes that are no text": {
 			[]string{typedAs("bytes", `"/w=="`), typedAs("string", `"a"`), typedAs("string", `"b"`)}, "binary", []string{"\xff", "a", "b"},
 		},
+		"a number after such bytes": {
+			[]string{typedAs("bytes", `"/w=="`), typedAs("int32", "7"), typedAs("boolean", "true")}, "binary", []string{"\xff", "7", "true"},
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			testbed.Run(t, func(t *testbed.Bed) {

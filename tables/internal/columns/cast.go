@@ -38,7 +38,9 @@ func (c *Column) CastFrom(field string, t *datum.Type) Cast {
 		return func(_ *datum.Arena, v *datum.Value) datum.Value {
 			return datum.Bytes([]byte(strings.TrimSuffix(strings.TrimRight(datum.TextOf(t, v), "0"), ".")))
 		}
-	case c.Kind == datum.String:
+	case c.Kind == datum.Binary && t.Kind == datum.String:
+		return nil
+	case c.Kind == datum.String || (c.Kind == datum.Binary && c.Semantic == finalType):
 		return func(_ *datum.Arena, v *datum.Value) datum.Value { return datum.Bytes([]byte(datum.TextOf(t, v))) }
 	case c.Kind == datum.Double && isExactNumber:
 		return toDouble(field, t)
@@ -46,8 +48,6 @@ func (c *Column) CastFrom(field string, t *datum.Type) Cast {
 		return c.toDecimal(field, t)
 	case c.Kind == datum.Decimal && (t.Kind == datum.Float || t.Kind == datum.Double): // only a finalType takes such values
 		return declared.Cast(field, t, c.Type())
-	case c.Kind == datum.Binary && t.Kind == datum.String:
-		return nil
 	case t.Kind == datum.Date && isTimestamp:
 		return func(_ *datum.Arena, v *datum.Value) datum.Value { return datum.Integer(v.Int * datum.MicrosPerDay) }
 	}

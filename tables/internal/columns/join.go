@@ -13,7 +13,7 @@ import (
 const untyped = "cpnode.Untyped"
 
 // finalType is the Semantic of a column whose type a widening has chosen because no type could hold all values exactly. Such a column
-// converts the values of its own family, instead of widening again.
+// converts later values, instead of widening again.
 const finalType = "cpnode.Final"
 
 // ExactDecimal returns the type that a field needs if its double column would round an integer. The column widens to this type only if the
@@ -23,6 +23,12 @@ func ExactDecimal() *datum.Type {
 }
 
 func isFinalDecimal(t *datum.Type) bool { return t.Kind == datum.Decimal && t.Semantic == finalType }
+
+// finalTakes reports whether a finalType column converts values of another kind. A number takes numbers, and bytes take whatever a string
+// would take.
+func finalTakes(own, other datum.Kind) bool {
+	return slices.Contains(familyOf(own), other) || (own == datum.Binary && joinKinds(own, other) == datum.String)
+}
 
 // upgrade returns the Cast from an untyped column's values to the field's current type, or nil if there is no such Cast. For example, a
 // legacy table stored a Debezium date as an int, which the Cast converts to a date.
@@ -85,7 +91,7 @@ func innermostOf(t *datum.Type) *datum.Type {
 // legacy table stored a Debezium date as an int, and the join of that int and a date is a date.
 func join(earlier, later *datum.Type) *datum.Type {
 	switch {
-	case declared.Is(earlier.Semantic), earlier.Semantic == finalType && slices.Contains(familyOf(earlier.Kind), later.Kind):
+	case declared.Is(earlier.Semantic), earlier.Semantic == finalType && finalTakes(earlier.Kind, later.Kind):
 		return earlier
 	case declared.Is(later.Semantic), upgrade(earlier, later) != nil, isFinalDecimal(later) && slices.Contains(numbers, earlier.Kind):
 		return later

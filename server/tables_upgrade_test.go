@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"net"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -25,6 +26,9 @@ import (
 type olderPlane struct {
 	tables.Plane
 	isUpgraded atomic.Bool
+	// With losesRaces, each commit without records is rejected, as if another broker had committed first. lostRaces counts those commits.
+	losesRaces atomic.Bool
+	lostRaces  atomic.Int64
 }
 
 const olderBroker = "converter"
@@ -37,6 +41,14 @@ func (p *olderPlane) DescribeTable(ctx context.Context, r *ops.DescribeTableRequ
 	return t, err
 }
 
+func (p *olderPlane) CommitTable(ctx context.Context, r *ops.CommitTableRequest, o ...api.Option) (*ops.CommitTableResponse, error) {
+	if len(r.Ranges) == 0 && p.losesRaces.Load() {
+		p.lostRaces.Add(1)
+		r.Version--
+	}
+	return p.Plane.CommitTable(ctx, r, o...)
+}
+
 func (p *olderPlane) ListTables(ctx context.Context, r *ops.ListTablesRequest, o ...api.Option) (*ops.ListTablesResponse, error) {
 	listed, err := p.Plane.ListTables(ctx, r, o...)
 	if err == nil {
@@ -45,8 +57,8 @@ func (p *olderPlane) ListTables(ctx context.Context, r *ops.ListTablesRequest, o
 	return listed, err
 }
 
-// startOlderTable starts a node whose table orders has plain JSON, and follows the rules of feature level 12 until upgrade is called.
-func startOlderTable(t *testbed.Bed) (_ *tableNode, upgrade func()) {
+// startOlderTable starts a node whose table orders has plain JSON, and follows the rules of feature level 12 until isUpgraded is set.
+func startOlderTable(t *testbed.Bed) (*tableNode, *olderPlane) {
 	n := startTableNode(t, func(c *server.Config) { c.Tables.DisableConversion = true })
 	n.configure("table.format", "json")
 	plane := &olderPlane{Plane: n.Plane()}
@@ -55,7 +67,7 @@ func startOlderTable(t *testbed.Bed) (_ *tableNode, upgrade func()) {
 		Logger:     slog.New(slog.DiscardHandler),
 		CheckStore: func(context.Context) error { return nil },
 		Dial:       func() (net.Conn, error) { return t.Dial(n.Addresses().Kafka.Advertised) },
-		ClusterID:  func() string { return "cluster" },
+		ClusterID:  func() string { return strings.Repeat("0c", 16) },
 		Lineage:    func() store.Lineage { return store.Lineage{} },
 		Produced:   func() uint64 { return 0 },
 		Registry:   func() (*serde.Client, bool) { return nil, false },
@@ -67,7 +79,7 @@ func startOlderTable(t *testbed.Bed) (_ *tableNode, upgrade func()) {
 		cancel()
 		running.Wait()
 	})
-	return n, func() { plane.isUpgraded.Store(true) }
+	return n, plane
 }
 
 func TestBelowLevel13ATableWidensInOneCommitOrSplits(t *testing.T) {
@@ -90,12 +102,12 @@ func TestBelowLevel13ATableWidensInOneCommitOrSplits(t *testing.T) {
 
 func TestAnIdleTableJoinsItsSplitsAndSpellingsAfterTheUpgrade(t *testing.T) {
 	testbed.Run(t, func(t *testbed.Bed) {
-		n, upgrade := startOlderTable(t)
+		n, plane := startOlderTable(t)
 		n.commit(typedAs("int64", "1"), typedAs("double", "0.5"), decimal(25, 5, 2))
 		split := n.commit(`{"amount": 1, "user": {"name": "a"}}`, `{"Amount": 2.5, "User": {"Name": "b"}}`, `{"id": 1, "ID": 2}`)
 		require.Contains(t, missedOf(split), "Amount:spelling")
 
-		upgrade()
+		plane.isUpgraded.Store(true)
 		n.await(func(t *ops.DescribeTableResponse) bool { return t.Missed.Rows == 0 && t.Split == "" })
 		t.Eventually("the nested spellings are joined", func() bool {
 			return len(n.metadata().Schema().Fields[4].Type.Fields) == 1
@@ -112,9 +124,9 @@ func TestAnIdleTableJoinsItsSplitsAndSpellingsAfterTheUpgrade(t *testing.T) {
 
 func TestASplitStaysIfAJoinWouldChangeAValue(t *testing.T) {
 	testbed.Run(t, func(t *testbed.Bed) {
-		n, upgrade := startOlderTable(t)
+		n, plane := startOlderTable(t)
 		n.commit(`{"id": 9007199254740993, "total": 1}`, `{"id": 0.5, "total": "n/a"}`)
-		upgrade()
+		plane.isUpgraded.Store(true)
 		table := n.commit(`{"total": 2}`, `{"total": {"net": 3}}`)
 		require.Contains(t, missedOf(table), "id:split total:split")
 		types := n.metadata().Schema().Types()
@@ -123,4 +135,23 @@ func TestASplitStaysIfAJoinWouldChangeAValue(t *testing.T) {
 		require.Equal(t, map[string]string{"id": "long", "id_2": "double", "total": "long", "total_2": "string"}, types)
 		require.ElementsMatch(t, []any{int64(1), nil, int64(2), nil}, column(n.rows(), "total"))
 	})
+}
+
+func TestARepeatedJoinChecksTheRowsThatHaveArrivedMeanwhile(t *testing.T) {
+	for value, want := range map[string][]any{
+		"2":                {1.0, 0.5, 2.0},
+		"9007199254740993": {int64(1), nil, int64(9007199254740993)},
+	} {
+		testbed.Run(t, func(t *testbed.Bed) {
+			n, plane := startOlderTable(t)
+			n.commit(`{"x": 1}`, `{"X": 0.5}`)
+			plane.losesRaces.Store(true)
+			plane.isUpgraded.Store(true)
+			t.Eventually("the first attempt fails", func() bool { return plane.lostRaces.Load() > 0 })
+			before := n.commit(`{"x": ` + value + `}`)
+			plane.losesRaces.Store(false)
+			n.await(func(t *ops.DescribeTableResponse) bool { return t.Version > before.Version })
+			require.ElementsMatch(t, want, column(n.rows(), "x"))
+		})
+	}
 }

@@ -24,7 +24,7 @@ const retentionPause = 5 * time.Minute
 type upkeep struct {
 	lastPass time.Time
 	more     bool // the last pass left work for another pass
-	// requestFailure is the error of the last requested rewrite or erasure, and rewindFailure is the error of the last rewind.
+	// requestFailure is why the last widening, rewrite or erasure could not proceed, and rewindFailure is the error of the last rewind.
 	requestFailure, rewindFailure error
 	// damaged holds the paths of the missing or corrupt files that passes skip. damage is the last seen value of the table's Damage field.
 	damaged map[string]bool
@@ -33,6 +33,7 @@ type upkeep struct {
 	awaitsRequest bool
 	// widenedUntil is when this broker's widenings so far would end, if they had rewritten widenedBytesPerSecond.
 	widenedUntil time.Time
+	survey       storedSurvey
 }
 
 // noticeDamage makes the follower reload the table when the table's Damage field changes, because a file may have been restored, or the
@@ -99,15 +100,22 @@ func (f *follower) runRequest(ctx context.Context, v *view) {
 	case isFailure(ctx, err):
 		f.failures.Inc()
 		f.skipDamagedFile(ctx, v.DescribeTableResponse, err)
-		blocked := "a rewrite or an erasure"
-		if f.state == loaded && f.table.Widening != nil {
-			blocked = "the widening of a column, for which new rows wait,"
-		}
-		f.upkeep.requestFailure = fmt.Errorf("%s is blocked: %w", blocked, err)
+		f.upkeep.requestFailure = fmt.Errorf("%s is blocked: %w", f.describeRequest(v), err)
 		f.pause(serving, retries.Max)
 	default: // an erasure waits for rounds, or another broker has committed
 		f.pause(serving, retries.First)
 	}
+}
+
+// describeRequest names the work that nextRequest returns, as the subject of a sentence.
+func (f *follower) describeRequest(v *view) string {
+	switch {
+	case f.state == loaded && f.table.Widening != nil:
+		return "the widening of a column, for which new rows wait,"
+	case v.Erased == v.Erasures && v.Rewritten == v.Rewrites:
+		return "the join of a field's columns"
+	}
+	return "a rewrite or an erasure"
 }
 
 // nextRequest returns the function that runs the next pass of a widening, or of a requested erasure or rewrite, or nil if none is pending.

@@ -169,7 +169,7 @@ func (f *follower) lookAhead(ctx context.Context, job *convert.Job, result *conv
 func (f *follower) chooseTypes(
 	ctx context.Context, job *convert.Job, schema *columns.Schema, joins []*columns.Join, files []iceberg.Entry,
 ) ([]*columns.Join, error) {
-	if err := convert.Survey(ctx, job, schema, joins, files); err != nil {
+	if err := convert.Survey(ctx, job, schema, joins, files, 0); err != nil {
 		return nil, f.explainWidening(ctx, job.Table, f.confirmDamage(ctx, job.Table, err))
 	}
 	if !job.Table.HasLevel13 {

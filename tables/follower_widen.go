@@ -110,10 +110,11 @@ func (f *follower) hasDamage(t *ops.DescribeTableResponse) bool {
 // joinStored begins a widening for those storedJoins that change no value. The other fields keep their columns, and are not checked again.
 func (f *follower) joinStored(ctx context.Context, t *ops.DescribeTableResponse) error {
 	job := f.conversion(t)
-	joins := f.storedJoins(t)
-	if err := convert.Survey(ctx, job, job.Schema, joins, nil); err != nil {
+	joins, surveyed := f.upkeep.survey.resume(f.table, f.storedJoins(t))
+	if err := convert.Survey(ctx, job, job.Schema, joins, nil, surveyed); err != nil {
 		return f.confirmDamage(ctx, t, err)
 	}
+	f.upkeep.survey = storedSurvey{slices.Clone(joins), *f.table.Current()}
 	joins = slices.DeleteFunc(joins, func(j *columns.Join) bool { return !j.IsExact() })
 	if len(joins) == 0 {
 		tasks := f.table.Tasks
@@ -127,6 +128,26 @@ func (f *follower) joinStored(ctx context.Context, t *ops.DescribeTableResponse)
 	widening.JoinsStored = true
 	widening.CheckedID = job.Schema.LastColumnID
 	return f.widenFrom(ctx, t, widening)
+}
+
+// storedSurvey holds the findings of the last attempt of joinStored. The survey of a large table can take so long that another broker takes
+// over and commits a round first. Without the findings, every attempt would lose that race.
+type storedSurvey struct {
+	joins    []*columns.Join
+	snapshot iceberg.Snapshot // the snapshot whose files were read
+}
+
+// resume returns the surveyed joins and the sequence number through which their findings hold, if the findings apply to the wanted joins of
+// a table. Otherwise the result is the wanted joins and 0.
+func (s *storedSurvey) resume(table *iceberg.Table, wanted []*columns.Join) (_ []*columns.Join, surveyed int64) {
+	isSameColumn := func(a, b *columns.Column) bool { return a.ID == b.ID && a.TypeName() == b.TypeName() }
+	isSameJoin := func(a, b *columns.Join) bool { return slices.EqualFunc(a.Columns, b.Columns, isSameColumn) }
+	// A rewind expires all snapshots, and may bring back files that the survey has not read.
+	isAncestor := slices.ContainsFunc(table.Snapshots, func(other iceberg.Snapshot) bool { return other.ID == s.snapshot.ID })
+	if !isAncestor || !slices.EqualFunc(s.joins, wanted, isSameJoin) {
+		return wanted, 0
+	}
+	return slices.Clone(s.joins), s.snapshot.SequenceNumber
 }
 
 // commitTasks commits a version that differs from the loaded version only in its tasks.

@@ -23,8 +23,9 @@ func WithoutLegacyRules(ctx context.Context, job *Job) (*columns.Schema, error) 
 }
 
 // Survey checks the values in the joins' columns against the joins' types (see columns.Survey). Survey reads the given new files, and also
-// the files of the job's table if the committed schema has any of the columns. schema is the schema that the joins come from.
-func Survey(ctx context.Context, job *Job, schema *columns.Schema, joins []*columns.Join, added []iceberg.Entry) error {
+// the files of the job's table if the committed schema has any of the columns. schema is the schema that the joins come from. The table's
+// files with a sequence number up to surveyed are skipped, because the joins already have their findings.
+func Survey(ctx context.Context, job *Job, schema *columns.Schema, joins []*columns.Join, added []iceberg.Entry, surveyed int64) error {
 	survey := columns.NewSurvey(joins)
 	if survey.Select(schema.Root, func(int) bool { return false }) == nil { // the types alone decide
 		return nil
@@ -47,7 +48,9 @@ func Survey(ctx context.Context, job *Job, schema *columns.Schema, joins []*colu
 		return scanAll(batch)
 	}
 	err := job.Folder.EachFile(ctx, job.Base, 0, func(e *iceberg.Entry) (err error) {
-		batch = append(batch, *e)
+		if e.SequenceNumber > surveyed {
+			batch = append(batch, *e)
+		}
 		if len(batch) >= uploads {
 			err = scanAll(batch)
 			batch = nil

@@ -162,6 +162,8 @@ func (j *Join) ChooseType() {
 	// The join is for ExactDecimal. The column stays a double permanently, so that no later integer causes another survey.
 	case isFinalDecimal(leaf) && isFloating && j.findings.isInexact:
 		*leaf = datum.Type{Kind: datum.Double, Semantic: finalType}
+	case isFinalDecimal(leaf) && first.Kind == datum.Decimal: // the stored values may need other digits than ExactDecimal has
+		*leaf = j.finalDecimal(leaf.Scale)
 	case isFinalDecimal(leaf):
 	case leaf.Kind == datum.Decimal:
 		j.chooseDecimal(leaf)

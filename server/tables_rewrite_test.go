@@ -1,12 +1,15 @@
 package server_test
 
 import (
+	"maps"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/test/framework/tablerows"
 	"github.com/cpnode/cpnode/test/framework/testbed"
 )
 
@@ -52,5 +55,23 @@ func TestATableThatGoesBackBeforeItsRewriteIsRewrittenAgain(t *testing.T) {
 			return t.Version > lost.Version && t.Rewritten == 1 && t.Damage == ""
 		})
 		require.ElementsMatch(t, []any{"1", "two"}, column(n.rows(), "total"))
+	})
+}
+
+func TestARewriteWidensAColumnBeforeItDecodesARow(t *testing.T) {
+	testbed.Run(t, func(t *testbed.Bed) {
+		n := startTableNode(t, nil)
+		n.commit(`{"total": 1.5}`, typedAs("int32", "7"), typedAs("string", `"seven"`), `{"total":`)
+		n.configure("table.format", "json")
+		n.commit(`{"total": 2}`)
+		require.Equal(t, "1 :undecoded", missedOf(n.rewrite()))
+		n.eachVersion(func(metadata *tablerows.Metadata, rows []tablerows.Row) {
+			require.Subset(t, []string{"_timestamp", "_kafka", "value", "total", "x"}, slices.Collect(maps.Keys(metadata.Schema().Types())))
+			if sum := sumOf(rows, "total"); sum != 0 && sum != 3.5 {
+				require.NotEmpty(t, metadata.Properties["cpnode.missed.rows"], "a partial sum is reported")
+			}
+		})
+		require.ElementsMatch(t, []any{1.5, 2.0, nil, nil, nil}, column(n.rows(), "total"))
+		require.ElementsMatch(t, []any{"7", "seven", nil, nil, nil}, column(n.rows(), "x"))
 	})
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/tables/internal/columns"
 	"github.com/cpnode/cpnode/tables/internal/convert"
 	"github.com/cpnode/cpnode/tables/internal/iceberg"
 	"github.com/cpnode/cpnode/tables/internal/maintain"
@@ -18,6 +19,9 @@ func (f *follower) rewrite(ctx context.Context, t *ops.DescribeTableResponse) (e
 	ledger := f.table.Missed
 	// No rewrite is running, so begin a rewrite, which must process all existing files. These files have sequence numbers below RedoBelow.
 	if tasks.RedoBelow == 0 {
+		if joins := job.Schema.WantedJoins(); len(joins) > 0 {
+			return f.widenForDeferredRows(ctx, job, joins)
+		}
 		ledger.BeginRecount()
 		tasks.RedoBelow = f.table.Current().SequenceNumber + 1
 		tasks.Rewriting = t.Rewrites
@@ -43,12 +47,15 @@ func (f *follower) rewrite(ctx context.Context, t *ops.DescribeTableResponse) (e
 	}
 	// Count the rows that will still be missed after the rewrite.
 	ledger.Recount.Add(rewritten.Missed.Lasting)
+	tasks.HasDeferredRows = tasks.HasDeferredRows || rewritten.DefersRows
 	if !result.More {
 		ledger.EndRecount()
 		tasks.RedoBelow = 0
-		if len(rewritten.Schema.Splits(false)) == 0 { // otherwise new records have split a field, and another rewrite follows
+		// Otherwise another rewrite follows. Only below feature level 13 can a field have been split since the rewrite began.
+		if !tasks.HasDeferredRows && len(rewritten.Schema.Splits(false)) == 0 {
 			tasks.Rewritten = tasks.Rewriting
 		}
+		tasks.HasDeferredRows = false
 	}
 	if rewritten.ChangesRows {
 		result.Change.Operation = iceberg.Overwrite
@@ -58,4 +65,17 @@ func (f *follower) rewrite(ctx context.Context, t *ops.DescribeTableResponse) (e
 	result.Change.Missed = &ledger
 	result.Change.Totals.Undecoded += rewritten.Undecoded
 	return f.commit(ctx, t, result.Change, &ops.CommitTableRequest{})
+}
+
+// widenForDeferredRows begins the widening that the rows need which the previous rewrite has left undecoded.
+func (f *follower) widenForDeferredRows(ctx context.Context, job *convert.Job, joins []*columns.Join) error {
+	joins, err := f.chooseTypes(ctx, job, job.Schema, joins, nil)
+	if err != nil {
+		return err
+	}
+	widening, err := f.newWidening(ctx, job.Table, joins)
+	if err != nil {
+		return err
+	}
+	return f.widenFrom(ctx, job.Table, widening)
 }

@@ -31,6 +31,8 @@ type Note struct {
 	// IsOversized marks a decimal whose schema declares more digits than Iceberg allows, and whose scale leaves too few digits before the
 	// point. The next rewrite caps the scale.
 	IsOversized bool `json:"oversized,omitempty"`
+	// Wanted is the type of the values that a rewrite has left undecoded, because the column must widen first.
+	Wanted *datum.Type `json:"wanted,omitempty"`
 }
 
 // Notes holds the properties of a table and its columns that an Iceberg schema cannot express. They are stored with the current schema.

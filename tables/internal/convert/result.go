@@ -25,6 +25,8 @@ type Result struct {
 	Failure error
 	// ChangesRows means that a pass of a rewrite or a widening changes what a query returns for some row.
 	ChangesRows bool
+	// DefersRows means that a pass of a rewrite has left rows undecoded, because a column must widen first.
+	DefersRows bool
 
 	// listsAll means that an upsert table's round has searched the existing files, and lists each of them in kept or removed.
 	listsAll      bool

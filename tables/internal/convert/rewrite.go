@@ -68,7 +68,7 @@ func Rewrite(ctx context.Context, job *Job, entries []iceberg.Entry, areLast boo
 	for i := range files {
 		for n, how := range files[i].redecoding {
 			if how.shape != nil {
-				files[i].redecoding[n].shape = w.shapes.settle(how.shape)
+				files[i].redecoding[n] = how.withShape(w.shapes.settle(how.shape))
 			}
 		}
 	}
@@ -78,6 +78,7 @@ func Rewrite(ctx context.Context, job *Job, entries []iceberg.Entry, areLast boo
 	}
 	result, err := w.replaceAll(ctx, files, schema, areLast)
 	w.shapes.recordSeparateSpellings(&result.Missed)
+	result.DefersRows = w.shapes.hasDeferred
 	return result, err
 }
 

@@ -20,7 +20,19 @@ import (
 type redecoding struct {
 	shape               *shape
 	valueFrom, schemaID int32
+	isInKafka           bool // the raw value is in _kafka.value, rather than in a retired column
 }
+
+// withShape returns the redecoding for the row's final shape. A deferred row is copied unchanged, unless its column is retired.
+func (how redecoding) withShape(final *shape) redecoding {
+	if final.isDeferred && how.isInKafka {
+		return redecoding{}
+	}
+	how.shape = final
+	return how
+}
+
+var errDeferred = errors.New("the record needs a wider column, and is decoded before the requested rewrite ends")
 
 // retiredOf returns the indexes of a stored row's retired columns. A retired column holds whole record values without a schema, which the
 // rewrite decodes into other columns.
@@ -117,7 +129,7 @@ func (w *rewriter) redecodingOf(
 		value, _ = withoutPlaceholders(value)
 	}
 	w.observe(d, value)
-	return redecoding{w.shapes.of(nil, d.reader), int32(d.from), int32(d.schemaID)}, err
+	return redecoding{w.shapes.of(nil, d.reader), int32(d.from), int32(d.schemaID), hasRaw}, err
 }
 
 // isJSONRow reports whether _kafka.value holds an upsert table's row as plain JSON. The row is plain JSON only if the losses are about
@@ -170,6 +182,10 @@ func (c *rowCopier) add(stored *datum.Value, how redecoding) error {
 	}
 	c.nameSchema(stored, &r)
 	c.setBudget(&r)
+	// A malformed value keeps its shape, and so gets the real reason as its error.
+	if r.shape.isDeferred && canRead(decoding{reader: r.shape.value}, r.value[r.valueFrom:], &c.arena) {
+		r.fallBackToRaw(errDeferred)
+	}
 	if c.inheritance != nil && hasJSONPlaceholders(r.value) {
 		return c.addInheritor(stored, &r)
 	}

@@ -18,6 +18,8 @@ type shape struct {
 	isInferred bool        // the value is plain JSON
 	isLegacy   bool        // the table is a legacy table
 	name       datum.Value // the name of the value's type
+	// isDeferred means that a rewrite leaves the rows undecoded, because a column must widen first.
+	isDeferred bool
 	// undecoded is the shape of a row that is stored as raw bytes. Every table has the columns for that shape.
 	undecoded *shape
 }
@@ -59,6 +61,7 @@ type shapes struct {
 	// hasUnadopted means that records with a schema have added columns that type inference does not know yet.
 	hasUnadopted bool
 	isForRewrite bool // the rows are already in the table
+	hasDeferred  bool // some shape has isDeferred set
 }
 
 func newShapes(schema *columns.Schema, d *decoders) *shapes {
@@ -78,10 +81,21 @@ func (s *shapes) of(key, value datum.Reader) *shape {
 	if value == observed {
 		return found
 	}
-	if evolved := s.layout.Schema.EvolveDeclared(found.typ, s.from.declarations, !s.isForRewrite); evolved != s.layout.Schema {
-		s.layout = datafile.NewLayout(evolved)
-		s.hasUnadopted = true
+	schema := s.layout.Schema
+	evolved := schema.EvolveDeclared(found.typ, s.from.declarations, !s.isForRewrite)
+	if evolved == schema {
+		return found
 	}
+	// A round with a second column is repeated after a widening, whereas every pass of a rewrite is committed.
+	if s.isForRewrite && schema.OneColumnPerField {
+		if wanting := schema.Wanting(evolved.JoinsSince(schema)); wanting != nil {
+			evolved = wanting
+			found.isDeferred = true
+			s.hasDeferred = true
+		}
+	}
+	s.layout = datafile.NewLayout(evolved)
+	s.hasUnadopted = true
 	return found
 }
 

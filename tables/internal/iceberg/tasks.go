@@ -20,6 +20,8 @@ type Tasks struct {
 	RedoBelow int64 `json:"redo-below,omitempty"`
 	Rewriting int64 `json:"rewriting,omitempty"`
 	Erasing   int64 `json:"erasing,omitempty"`
+	// HasDeferredRows means that the running rewrite has left rows undecoded until a column has widened, so another rewrite must follow.
+	HasDeferredRows bool `json:"deferred-rows,omitempty"`
 	// Search is the progress of the current erasure.
 	Search Search `json:"search,omitzero"`
 	// Truncation is the latest truncate event of an upsert table. An earlier record may still arrive from another partition.

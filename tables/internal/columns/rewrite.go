@@ -71,6 +71,8 @@ type Plan struct {
 	Empty map[int]bool
 	// Oversized holds the ids of decimal columns that are known to be oversized, although IsOversized is not set on them.
 	Oversized map[int]bool
+	// Joins holds the split fields whose types have been chosen for the stored values (see Join.ChooseType). A declaration takes precedence.
+	Joins []*Join
 	// Declarations are the table's declared types.
 	Declarations []columntypes.Declaration
 	// IsSeparate reports whether the spellings of the field at a path are different fields. It may be nil without declarations.
@@ -111,7 +113,7 @@ func (e *evolution) addJoiners(parent *Column, prefix string, declarations *decl
 		switch {
 		case first.Retired:
 		case needsJoiner:
-			parent.Children = append(parent.Children, e.joinerFor(parent, &field))
+			parent.Children = append(parent.Children, e.joinerFor(parent, &field, plan))
 		case first.withinLists().Kind == datum.Map: // declarations do not apply within a map
 			e.addJoiners(first.innermost(), prefix+first.Source+".", nil, plan)
 		default:
@@ -139,8 +141,14 @@ func (s *Schema) MayBeOversized(c *Column) bool {
 func (s *Schema) CappedByRewrite() []string { return s.Paths(s.MayBeOversized) }
 
 // joinerFor creates the column that replaces all columns of a field at the end of a rewrite.
-func (e *evolution) joinerFor(parent *Column, field *plannedField) *Column {
+func (e *evolution) joinerFor(parent *Column, field *plannedField, plan *Plan) *Column {
 	typ := field.joinedType()
+	isOwn := func(j *Join) bool {
+		return slices.ContainsFunc(j.Columns, func(c *Column) bool { return c.ID == field.columns[0].ID })
+	}
+	if at := slices.IndexFunc(plan.Joins, isOwn); at >= 0 && field.declaration == nil {
+		typ = plan.Joins[at].Type
+	}
 	isDeclared := field.declaration != nil && field.declaration.CanHave(typ.Kind)
 	anySpelling := isDeclared || slices.ContainsFunc(field.columns, func(c *Column) bool { return c.AnySpelling })
 	c := e.newJoiner(parent, field.columns, typ, anySpelling)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"slices"
 	"sync/atomic"
 
 	"golang.org/x/sync/errgroup"
@@ -44,7 +45,24 @@ func BeginRewrite(ctx context.Context, job *Job) (*columns.Schema, error) {
 		}
 		schema = schema.Modernize(keys, values)
 	}
-	return schema.BeginRewrite(plan), nil
+	if schema.OneColumnPerField {
+		plan.Joins, err = inexactJoins(ctx, job, schema)
+	}
+	return schema.BeginRewrite(plan), err
+}
+
+// inexactJoins returns the split fields whose narrowest common type would change a stored value, with the types that a widening would
+// choose. The plain columns are omitted, because table.format decides their type.
+func inexactJoins(ctx context.Context, job *Job, schema *columns.Schema) ([]*columns.Join, error) {
+	joins := slices.DeleteFunc(schema.JoinsSince(&columns.Schema{}), func(j *columns.Join) bool { return j.Columns[0].Plain })
+	if err := Survey(ctx, job, schema, joins, nil); err != nil {
+		return nil, err
+	}
+	joins = slices.DeleteFunc(joins, (*columns.Join).IsExact)
+	for _, j := range joins {
+		j.ChooseType()
+	}
+	return joins, nil
 }
 
 // Rewrite copies the files of the given entries to the schema job.Schema, which must come from BeginRewrite. A row that has kept the raw

@@ -280,6 +280,33 @@ func TestNewRowsWaitForALostFileThatAWideningNeeds(t *testing.T) {
 	})
 }
 
+func TestAJobThatPollsBySequenceNumberSeesEveryChangeOfSeveralPasses(t *testing.T) {
+	testbed.Run(t, func(t *testbed.Bed) {
+		n := startSlowlyWideningTable(t)
+		n.recreateAsV3("append", "json")
+		n.fillDays()
+		before := n.lineages("_timestamp")
+		n.commit(strings.Replace(typedAs("string", `"none"`), `"x"`, `"amount"`, 2))
+		var polled int64
+		copies := map[int64]any{}
+		n.eachVersion(func(metadata *tablerows.Metadata, rows []tablerows.Row) {
+			for _, row := range rows {
+				if lineage := tablerows.LineageOf(row); lineage.LastUpdated > polled {
+					copies[lineage.RowID] = row["amount"]
+				}
+			}
+			polled = metadata.Snapshots[len(metadata.Snapshots)-1].SequenceNumber
+		})
+		require.Equal(t, "string", n.metadata().Schema().Types()["amount"])
+		for _, row := range n.rows() {
+			require.Equal(t, row["amount"], copies[tablerows.LineageOf(row).RowID])
+			if row["amount"] == nil {
+				require.Equal(t, before[row["_timestamp"]], tablerows.LineageOf(row))
+			}
+		}
+	})
+}
+
 func TestARewriteRenewsOnlyTheRowsThatItChanges(t *testing.T) {
 	testbed.Run(t, func(t *testbed.Bed) {
 		n := startTableNode(t, nil)

@@ -62,6 +62,10 @@ func (f *follower) rewrite(ctx context.Context, t *ops.DescribeTableResponse) (e
 	}
 	result.Change.Schema = rewritten.Schema
 	result.Change.Tasks = &tasks
+	hadEarlierPasses := f.table.RedoBelow != 0
+	if !result.More && hadEarlierPasses && t.HasLevel13 && len(job.Schema.Joining()) > 0 {
+		tasks.Widening = f.table.NewRenewal(f.table.RedoBelow, result.Change)
+	}
 	result.Change.Missed = &ledger
 	result.Change.Totals.Undecoded += rewritten.Undecoded
 	return f.commit(ctx, t, result.Change, &ops.CommitTableRequest{})

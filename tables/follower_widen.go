@@ -61,7 +61,11 @@ func (f *follower) widenFrom(ctx context.Context, t *ops.DescribeTableResponse, 
 		}
 		return widened.Entries, nil
 	}
-	result, err := maintain.Widen(ctx, f.maintenance(t, job.Origin), &at, convert.AffectedFiles(f.folder, job.Schema), replace)
+	isAffected := convert.AffectedFiles(f.folder, job.Schema)
+	if at.IsRenewal() {
+		isAffected = convert.RenewedFiles(f.folder, from)
+	}
+	result, err := maintain.Widen(ctx, f.maintenance(t, job.Origin), &at, isAffected, replace)
 	if err != nil {
 		return f.confirmDamage(ctx, t, err)
 	}
@@ -91,6 +95,9 @@ func (f *follower) endWidening(change *iceberg.Change, schema *columns.Schema) {
 		change.Tasks.CheckedID = ended.CheckedID
 		change.Missed = new(f.table.Missed)
 		change.Missed.ForgetJoined(slices.Collect(maps.Keys(ended.Schema.Joining())), schema.SplitPaths())
+	}
+	if hadEarlierPasses := f.table.Widening != nil; hadEarlierPasses && len(ended.Schema.Changing()) > 0 {
+		change.Tasks.Widening = f.table.NewRenewal(ended.Below, change)
 	}
 }
 

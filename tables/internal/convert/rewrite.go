@@ -55,7 +55,7 @@ func BeginRewrite(ctx context.Context, job *Job) (*columns.Schema, error) {
 // choose. The plain columns are omitted, because table.format decides their type.
 func inexactJoins(ctx context.Context, job *Job, schema *columns.Schema) ([]*columns.Join, error) {
 	joins := slices.DeleteFunc(schema.JoinsSince(&columns.Schema{}), func(j *columns.Join) bool { return j.Columns[0].Plain })
-	if err := Survey(ctx, job, schema, joins, nil); err != nil {
+	if err := Survey(ctx, job, schema, joins, nil, 0); err != nil {
 		return nil, err
 	}
 	joins = slices.DeleteFunc(joins, (*columns.Join).IsExact)

@@ -12,7 +12,7 @@ import (
 func TestARewriteJoinsASplitWithoutRoundingALong(t *testing.T) {
 	for long, want := range map[string]string{
 		"7":                "[a double] [7 0.5]",
-		"9007199254740993": "[a decimal(38, 18)] [9007199254740993.000000000000000000 0.500000000000000000]",
+		"9007199254740993": "[a decimal(38, 18)] [9.007199254740993e+15 0.5]",
 	} {
 		x := newTable(t, columns.New(), "json")
 		x.convertText(`{"a": ` + long + `}`)

@@ -2,10 +2,12 @@ package convert
 
 import (
 	"bytes"
+	"context"
 
 	"github.com/cpnode/cpnode/internal/kafka/datum"
 	"github.com/cpnode/cpnode/tables/internal/columns"
 	"github.com/cpnode/cpnode/tables/internal/datafile"
+	"github.com/cpnode/cpnode/tables/internal/iceberg"
 )
 
 // lineageCopier detects which rows of a stored file a rewrite or a widening changes, and copies the rows' lineage: the row id and the
@@ -48,16 +50,35 @@ func (c *lineageCopier) endRow(position int64, to *datafile.RowGroup) error {
 	for i := range c.kafka {
 		c.isChanged = c.isChanged || !bytes.Equal(c.kafka[i].Bytes, c.before[i].Bytes)
 	}
+	if c.reader != nil {
+		lineage, err := c.reader.At(position)
+		if err != nil {
+			return c.file.damage(err)
+		}
+		c.isChanged = c.isChanged || c.w.Base.Widening.Renews(lineage.SequenceNumber)
+		if c.isChanged {
+			lineage.SequenceNumber = c.renewed
+		}
+		to.AddLineage(lineage)
+	}
 	if c.isChanged {
 		c.w.changesRows.Store(true)
 	}
-	if c.reader == nil {
-		return nil
+	return nil
+}
+
+// RenewedFiles returns a function that reports whether a file has a row that a renewal covers.
+func RenewedFiles(folder *iceberg.Folder, renewal *iceberg.Widening) func(context.Context, *iceberg.Entry) (bool, error) {
+	return func(ctx context.Context, e *iceberg.Entry) (found bool, _ error) {
+		if !renewal.Renews(e.SequenceNumber) { // no row is newer than its file
+			return false, nil
+		}
+		reader, err := datafile.NewLineageReader(folder.SourceOf(ctx, &e.File), e.Lineage())
+		for position := int64(0); position < e.File.Rows && err == nil && !found; position++ {
+			var lineage datafile.Lineage
+			lineage, err = reader.At(position)
+			found = renewal.Renews(lineage.SequenceNumber)
+		}
+		return found, iceberg.AsDamage(&e.File, err)
 	}
-	lineage, err := c.reader.At(position)
-	if c.isChanged {
-		lineage.SequenceNumber = c.renewed
-	}
-	to.AddLineage(lineage)
-	return c.file.damage(err)
 }

@@ -65,7 +65,7 @@ func Survey(ctx context.Context, job *Job, schema *columns.Schema, joins []*colu
 
 // AffectedFiles returns a function that reports whether a widening must rewrite a file, because the file has a value in a replaced column.
 // schema must come from BeginWidening. The manifest's statistics decide where possible, then the file's footer, and last the file's rows.
-func AffectedFiles(folder *iceberg.Folder, schema *columns.Schema) func(context.Context, *iceberg.DataFile) (bool, error) {
+func AffectedFiles(folder *iceberg.Folder, schema *columns.Schema) func(context.Context, *iceberg.Entry) (bool, error) {
 	isAffected := map[int]bool{} // by id: the affected columns, and the primitive columns within them
 	var leaves []int
 	hasNested := false
@@ -78,7 +78,8 @@ func AffectedFiles(folder *iceberg.Folder, schema *columns.Schema) func(context.
 		}
 	}
 	selected := schema.Root.Select(func(c *columns.Column) bool { return isAffected[c.ID] })
-	return func(ctx context.Context, file *iceberg.DataFile) (bool, error) {
+	return func(ctx context.Context, e *iceberg.Entry) (bool, error) {
+		file := &e.File
 		switch {
 		case slices.ContainsFunc(leaves, file.HasValues):
 			return true, nil

@@ -25,6 +25,29 @@ type Widening struct {
 	// CheckedID then becomes Tasks.CheckedID at the end.
 	JoinsStored bool `json:"joins-stored,omitempty"`
 	CheckedID   int  `json:"joins-checked,omitempty"`
+	// RenewsFrom is set in a renewal, and is the sequence number at which the preceding rewrite or widening began.
+	RenewsFrom int64 `json:"renews-from,omitempty"`
+}
+
+// NewRenewal returns the widening that follows a rewrite or a widening of several passes in format version 3, or nil in version 2. from is
+// the sequence number at which that task began, and last is the task's last change.
+//
+// The earlier passes gave the changed rows new sequence numbers, but queries see the new columns only from the last commit on. A job that
+// has polled by sequence number in between has read the old values, and would never read the rows again. A renewal therefore changes no
+// column, and gives these rows new sequence numbers once more.
+func (t *Table) NewRenewal(from int64, last *Change) *Widening {
+	if !t.HasLineage() {
+		return nil
+	}
+	return &Widening{Schema: last.Schema, Below: t.NextSequenceNumber(last.Origin), Files: last.Totals.Files, RenewsFrom: from}
+}
+
+// IsRenewal reports whether w is a result of NewRenewal. w may be nil.
+func (w *Widening) IsRenewal() bool { return w != nil && w.RenewsFrom != 0 }
+
+// Renews reports whether w is a renewal that covers the rows with a sequence number. w may be nil.
+func (w *Widening) Renews(sequenceNumber int64) bool {
+	return w.IsRenewal() && sequenceNumber >= w.RenewsFrom && sequenceNumber < w.Below
 }
 
 type plainWidening Widening

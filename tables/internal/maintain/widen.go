@@ -45,7 +45,7 @@ func NextCandidates(ctx context.Context, job *Job, after string, limit int) (can
 }
 
 // Filter reports whether a file must be replaced. A Filter is called concurrently.
-type Filter func(context.Context, *iceberg.DataFile) (bool, error)
+type Filter func(context.Context, *iceberg.Entry) (bool, error)
 
 // Widen runs a pass that examines the next files of a widening, replaces the files that isAffected selects, and advances the progress in
 // at. The other files stay as they are, so unlike in Redo, the sequence numbers alone do not show the progress. The result has More set if
@@ -95,7 +95,7 @@ func (s *selection) fill(ctx context.Context, rules *Rules, candidates []Candida
 		checks, ctx := errgroup.WithContext(ctx)
 		for i := range some {
 			checks.Go(func() (err error) {
-				affected[i], err = isAffected(ctx, &some[i].File)
+				affected[i], err = isAffected(ctx, &some[i].Entry)
 				return err
 			})
 		}

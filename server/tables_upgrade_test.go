@@ -155,3 +155,15 @@ func TestARepeatedJoinChecksTheRowsThatHaveArrivedMeanwhile(t *testing.T) {
 		})
 	}
 }
+
+func TestTheColumnsOfADottedAndANestedFieldAreReportedAfterTheUpgrade(t *testing.T) {
+	testbed.Run(t, func(t *testbed.Bed) {
+		n, plane := startOlderTable(t)
+		n.commit(`{"log.level": 1, "a.b": 1, "a": {"b": 2}}`, `{"log": {"level": 2}, "items": [{"c.d": 1}, {"c": {"d": 2}}]}`)
+		plane.isUpgraded.Store(true)
+		table := n.await(func(t *ops.DescribeTableResponse) bool { return t.Missed.Rows > 0 })
+		require.Equal(t, "2 log.level:spelling items.c.d:spelling", missedOf(table))
+		require.Contains(t, table.Missed.Fields[0].Text, "coalesce")
+		require.Equal(t, missedOf(table), missedOf(n.rewrite()))
+	})
+}

@@ -18,7 +18,8 @@ func (f *follower) isAuditDue(v *view) bool {
 	}
 	hasUnseenGaps := v.State == ops.TableActive && !v.isWaiting() && convert.HasNewGaps(v.DescribeTableResponse, &f.table.Missed.Absent)
 	isBusy := f.table.RedoBelow != 0 // a rewrite is recounting the rows
-	return hasUnseenGaps || (!f.table.Missed.IsAudited && !isBusy)
+	isUnaudited := !f.table.Missed.IsAudited || (v.HasLevel13 && len(convert.UnauditedForms(f.table)) > 0)
+	return hasUnseenGaps || (isUnaudited && !isBusy)
 }
 
 // runAudit counts the missed rows that the ledger does not cover yet, and then pauses the auditing task. The commit changes only the

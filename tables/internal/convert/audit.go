@@ -25,11 +25,12 @@ const maxAuditedFiles, maxAuditedRows = 64, 1_000_000
 func Audit(ctx context.Context, job *Job) (missed.Ledger, error) {
 	ledger := job.Base.Missed
 	ledger.Absent = AbsentOf(job)
-	if ledger.IsAudited {
-		return ledger, nil
+	var err error
+	ledger.Forms, err = auditForms(ctx, job)
+	if ledger.IsAudited || err != nil {
+		return ledger, err
 	}
 	a := newAudit(job)
-	var err error
 	if len(a.plainIDs) > 0 || len(a.sampled) > 0 {
 		err = job.Folder.EachFile(ctx, job.Base, 0, func(e *iceberg.Entry) error { return a.read(ctx, e) })
 	}

@@ -169,6 +169,11 @@ func (m *Metadata) members() object {
 func (m *Metadata) DescribeMissed() store.TableMissed {
 	schema := m.Schema()
 	table := missed.Table{IsFull: schema.IsFull(), IsKeyed: schema.IsKeyed, IsMixed: schema.IsMixed()}
+	for _, forms := range schema.SeveralForms() {
+		if m.Missed.Forms[forms.Path] {
+			table.SplitForms = append(table.SplitForms, forms.Path)
+		}
+	}
 	return m.Missed.Total(table).Describe(table)
 }
 

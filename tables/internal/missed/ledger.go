@@ -29,6 +29,9 @@ type Ledger struct {
 	Absent Absent `json:"absent,omitzero"`
 	// IsAudited means that the ledger also covers the rows that were written below feature level 12.
 	IsAudited bool `json:"audited,omitempty"`
+	// Forms holds the audited paths whose dotted and nested forms got a column each below feature level 13. The value is false if a record
+	// had both forms, which are then different fields.
+	Forms map[string]bool `json:"forms,omitempty"`
 }
 
 // Absent counts the records that are missing from a table, mostly by counting offsets. A rewrite does not change these counts.
@@ -76,7 +79,7 @@ func (l *Ledger) EndRecount() {
 func (l Ledger) Within(rows int64) Ledger {
 	l.Limit = 0
 	l.HasNumericKeys = l.HasNumericKeys && rows > 0
-	isLimited := l.HasNumericKeys
+	isLimited := l.HasNumericKeys || len(l.Forms) > 0
 	for _, c := range []*Count{&l.Written, &l.Recount, &l.Dropped, &l.Rekeyed, &l.Truncated} {
 		*c = c.within(rows)
 		isLimited = isLimited || c.Rows > 0 || c.Schemaless > 0 || len(c.Spellings) > 0
@@ -105,6 +108,10 @@ func (l Ledger) Total(t Table) Count {
 		if !spelling.IsSeparate {
 			total.addRows(spelling.Rows, spelling.Path, Respelled)
 		}
+	}
+	// New rows continue to fill the columns of both forms, so count all rows.
+	for _, path := range t.SplitForms {
+		total.addRows(l.Limit, path, Respelled)
 	}
 	total = total.within(l.Limit)
 	// Absent records never became rows, so the table's row count does not cap them.

@@ -1,6 +1,9 @@
 package missed
 
-import "fmt"
+import (
+	"fmt"
+	"slices"
+)
 
 const (
 	newSnapshot  = `follow "Take a new snapshot" in the manual's page on upsert tables`
@@ -12,6 +15,8 @@ type Table struct {
 	IsFull  bool // the table has reached its column limit
 	IsKeyed bool
 	IsMixed bool // the table has both rows without a schema and columns for fields
+	// SplitForms holds the paths of the fields that have a column for the dotted form, and another column for the nested form.
+	SplitForms []string
 }
 
 // describe returns a message with the field's problem and the remedy.
@@ -22,6 +27,9 @@ func (f Field) describe(t Table) string {
 		earlierRows = "send the earlier records again; `cpnode table rewrite` then recounts the rows"
 	}
 	switch {
+	case f.Cause == Respelled && slices.Contains(t.SplitForms, f.Name):
+		return fmt.Sprintf("the field %.100q has one column for its dotted name and another in a struct; query both columns with "+
+			"coalesce, or %s", f.Name, convertAgain)
 	// Only a table from before feature level 13 has these two causes, for the columns that it cannot join automatically.
 	case f.Cause == Split, f.Cause == Respelled:
 		return fmt.Sprintf("the field %.100q has values in a second column, for another type or spelling; declare the field's type in "+

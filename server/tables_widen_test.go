@@ -102,6 +102,10 @@ func TestAWideningKeepsEveryValue(t *testing.T) {
 			[]string{typed(date, "1"), typed(timestamp, "5")}, "timestamptz", []string{"86400000000", "5000"},
 		},
 		"a schema's string": {[]string{typedAs("int32", "7"), typedAs("string", `"seven"`)}, "string", []string{"7", "seven"}},
+		"a list after a string": {
+			[]string{typedAs("string", `"a"`), typed(`"type": "array", "items": {"type": "string"}`, `["b"]`), typedAs("string", `"c"`)},
+			"string", []string{"a", `["b"]`, "c"},
+		},
 		"bytes that are no text": {
 			[]string{typedAs("bytes", `"/w=="`), typedAs("string", `"a"`), typedAs("string", `"b"`)}, "binary", []string{"\xff", "a", "b"},
 		},

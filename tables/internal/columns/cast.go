@@ -29,7 +29,7 @@ func (c *Column) CastFrom(field string, t *datum.Type) Cast {
 	// The column stores the values as they are.
 	case c.canBecome(t) && t.Precision <= c.Precision, c.Kind == datum.TimestampTZ && t.Kind == datum.Timestamp:
 		return nil
-	case c.Kind == datum.JSON:
+	case c.Kind == datum.JSON, c.Kind == datum.String && len(t.Fields) > 0:
 		return func(_ *datum.Arena, v *datum.Value) datum.Value { return datum.Bytes(datum.AppendPresent(nil, t, v)) }
 	case c.Kind == datum.String && t.Kind == datum.Binary:
 		return func(a *datum.Arena, v *datum.Value) datum.Value { return a.String(field, v.Bytes) }

@@ -13,7 +13,7 @@ import (
 const untyped = "cpnode.Untyped"
 
 // finalType is the Semantic of a column whose type a widening has chosen because no type could hold all values exactly. Such a column
-// converts later values, instead of widening again.
+// converts later values, instead of widening again. A string column converts all values.
 const finalType = "cpnode.Final"
 
 // ExactDecimal returns the type that a field needs if its double column would round an integer. The column widens to this type only if the
@@ -91,7 +91,7 @@ func innermostOf(t *datum.Type) *datum.Type {
 // legacy table stored a Debezium date as an int, and the join of that int and a date is a date.
 func join(earlier, later *datum.Type) *datum.Type {
 	switch {
-	case declared.Is(earlier.Semantic), earlier.Semantic == finalType && finalTakes(earlier.Kind, later.Kind):
+	case declared.Is(earlier.Semantic), earlier.Semantic == finalType && (earlier.Kind == datum.String || finalTakes(earlier.Kind, later.Kind)):
 		return earlier
 	case declared.Is(later.Semantic), upgrade(earlier, later) != nil, isFinalDecimal(later) && slices.Contains(numbers, earlier.Kind):
 		return later

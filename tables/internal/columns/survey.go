@@ -159,6 +159,9 @@ func (j *Join) ChooseType() {
 	first, leaf := j.Columns[0].innermost(), innermostOf(j.Type)
 	isFloating := first.Kind == datum.Float || first.Kind == datum.Double
 	switch {
+	// JSON text would put quotes around the stored strings, so that a filter on the column no longer finds them.
+	case j.Columns[0].Kind == datum.String && j.Type.Kind == datum.JSON:
+		*leaf = datum.Type{Kind: datum.String, Semantic: finalType}
 	// The join is for ExactDecimal. The column stays a double permanently, so that no later integer causes another survey.
 	case isFinalDecimal(leaf) && isFloating && j.findings.isInexact:
 		*leaf = datum.Type{Kind: datum.Double, Semantic: finalType}

@@ -21,7 +21,8 @@ func TestTheSpellingsThatAnEarlierBrokerWouldMissAreFound(t *testing.T) {
 		digest := erase.DigestOf(store.TableID{}, []byte("ada"))
 		s := erase.NewSpellingSearch(store.TableID{}, x.current.Schema(), &ops.TableErasure{Columns: paths, Digests: digest[:]})
 		count := erase.Count{ByDigest: map[erase.Digest]int64{}}
-		require.NoError(t, x.folder.EachFile(x.ctx, x.current, 0, func(e *iceberg.Entry) error { return s.Count(x.ctx, x.folder, e, &count) }))
+		countFile := func(e *iceberg.Entry) error { return s.Count(x.ctx, x.folder, e, &count) }
+		require.NoError(t, x.folder.EachFile(x.ctx, x.current, 0, countFile))
 		return count.Rows, s.OtherSpellings()
 	}
 	rows, others := search("to.email")

@@ -27,7 +27,7 @@ func isFinalDecimal(t *datum.Type) bool { return t.Kind == datum.Decimal && t.Se
 // finalTakes reports whether a finalType column converts values of another kind. A number takes numbers, and bytes take whatever a string
 // would take.
 func finalTakes(own, other datum.Kind) bool {
-	return slices.Contains(familyOf(own), other) || (own == datum.Binary && joinKinds(own, other) == datum.String)
+	return own == datum.String || slices.Contains(familyOf(own), other) || (own == datum.Binary && joinKinds(own, other) == datum.String)
 }
 
 // upgrade returns the Cast from an untyped column's values to the field's current type, or nil if there is no such Cast. For example, a
@@ -91,7 +91,7 @@ func innermostOf(t *datum.Type) *datum.Type {
 // legacy table stored a Debezium date as an int, and the join of that int and a date is a date.
 func join(earlier, later *datum.Type) *datum.Type {
 	switch {
-	case declared.Is(earlier.Semantic), earlier.Semantic == finalType && (earlier.Kind == datum.String || finalTakes(earlier.Kind, later.Kind)):
+	case declared.Is(earlier.Semantic), earlier.Semantic == finalType && finalTakes(earlier.Kind, later.Kind):
 		return earlier
 	case declared.Is(later.Semantic), upgrade(earlier, later) != nil, isFinalDecimal(later) && slices.Contains(numbers, earlier.Kind):
 		return later

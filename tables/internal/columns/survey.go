@@ -153,8 +153,7 @@ func (j *Join) IsExact() bool { return !j.findings.isInexact && !j.findings.isSe
 var scaleSteps = []int{9, connect.CappedScale}
 
 // ChooseType sets the final Type of a result of JoinsSince, after a Survey has read all values of the join's columns. The type holds the
-// values of the first column exactly, and bounds how often the column can widen: at most five times to another number, and then to a string
-// and to JSON text.
+// values of the first column exactly, and bounds how often the column can widen: at most five times to another number, and then to text.
 func (j *Join) ChooseType() {
 	first, leaf := j.Columns[0].innermost(), innermostOf(j.Type)
 	isFloating := first.Kind == datum.Float || first.Kind == datum.Double

@@ -50,7 +50,8 @@ func (c *comparison) checkLineage() {
 		}
 		earlier, isKnown := seen.rows[converted]
 		// The rewrite that applies the declared types changes the row, and so renews its sequence number.
-		isRenewed := c.table.Declared == DeclaredLater && w.document != nil && earlier.RowID == lineage.RowID
+		mayChange := c.table.Declared == DeclaredLater && w.document != nil
+		isRenewed := mayChange && earlier.RowID == lineage.RowID && (lineage.LastUpdated > earlier.LastUpdated || seen.mayGoBack)
 		if isKnown && earlier != lineage && !isRenewed {
 			c.fail("an unchanged row has lost its lineage", "%s has had %+v and %+v", w, earlier, lineage)
 		}

@@ -216,3 +216,17 @@ func TestAnErasureComparesTheNamesInKeysButNotTheSpellingsOfColumns(t *testing.T
 		require.Empty(t, n.rows())
 	})
 }
+
+func TestAnErasureFindsANumberWhoseColumnWidensFirst(t *testing.T) {
+	for name, wider := range map[string]string{"scale": decimal(10001, 12, 4), "double": typedAs("double", "1.5")} {
+		t.Run(name, func(t *testing.T) {
+			testbed.Run(t, func(t *testbed.Bed) {
+				n := startJSONTable(t, false)
+				before := n.commit(decimal(1050, 10, 2))
+				n.configure("table.max.lag.ms", "3600000")
+				produce(t, n.Server, wider)
+				require.EqualValues(t, 1, n.erase(before, "10.50", "x").Totals.Erased)
+			})
+		})
+	}
+}

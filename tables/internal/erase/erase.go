@@ -61,6 +61,7 @@ type Search struct {
 	// byPath holds the digests to search for in _kafka.other_fields, by requested path.
 	byPath   map[string]map[Digest]ends
 	selected map[int]bool // the primitive columns that are read
+	widened  map[int]bool // the columns that have replaced narrower columns
 	// The ids of _kafka.key, .partition, .offset, .value and .other_fields.
 	keyID, partitionID, offsetID, rawValueID, otherFieldsID int
 	// bytesIDs holds the ids of the columns that store whole record values.
@@ -85,6 +86,7 @@ func NewSearch(table store.TableID, schema *columns.Schema, erasures []ops.Table
 		rawValueID: kafka[columns.RawValue].ID, otherFieldsID: kafka[columns.OtherFields].ID,
 	}
 	s.selected = map[int]bool{s.partitionID: true, s.offsetID: true}
+	s.widened = map[int]bool{}
 	for _, e := range erasures {
 		// An erasure without columns is an erasure by key.
 		if len(e.Columns) == 0 {
@@ -93,6 +95,7 @@ func NewSearch(table store.TableID, schema *columns.Schema, erasures []ops.Table
 		for _, path := range e.Columns {
 			for _, c := range schema.FindSpellings(path) {
 				s.want(c.Leaves(), &e)
+				s.widened[c.Leaves()[0].ID] = len(c.Joins) > 0
 			}
 			s.byPath[path] = withDigests(s.byPath[path], &e)
 			s.paths[path] = newFieldPath(schema, path)
@@ -313,6 +316,9 @@ func (s *Search) match(f *datum.Field, v *datum.Value, digests map[Digest]ends, 
 		tryWithNames(rowkey.JSONWithNames(v.Bytes))
 	case f.Type.Kind == datum.Struct:
 		tryWithNames(rowkey.WithNames(f.Type, v))
+	// The request may have the trailing zeros of the scale that the column had before it widened.
+	case s.widened[f.ColumnID] && (f.Type.Kind == datum.Decimal || f.Type.Kind == datum.Double):
+		tryWithZeros(rowkey.Of(f.Type, v), try)
 	case f.Type.Kind == datum.Decimal:
 		try([]byte(datum.TextOf(f.Type, v)))
 	// The column may have widened from a date or a local timestamp since the request.
@@ -320,5 +326,16 @@ func (s *Search) match(f *datum.Field, v *datum.Value, digests map[Digest]ends, 
 		local := datum.TextOf(datum.Of(datum.Timestamp), v)
 		try([]byte(local))
 		try([]byte(strings.TrimSuffix(local, "T00:00:00")))
+	}
+}
+
+// tryWithZeros tries a number's canonical text with each number of trailing zeros that a decimal can have.
+func tryWithZeros(number []byte, try func([]byte)) {
+	if !slices.Contains(number, '.') {
+		number = append(number, '.')
+	}
+	for range datum.MaxPrecision {
+		number = append(number, '0')
+		try(number)
 	}
 }

@@ -12,8 +12,8 @@ import (
 	"github.com/cpnode/cpnode/tables/internal/iceberg"
 )
 
-// Below feature level 13, {"log.level": 3} and {"log": {"level": 3}} got a column each. A widening cannot join columns of different structs,
-// so an audit finds such fields, and the table reports them.
+// Below feature level 13, {"log.level": 3} and {"log": {"level": 3}} got a column each. A widening cannot join columns of different
+// structs, so an audit finds such fields, and the table reports them.
 
 // UnauditedForms returns the paths whose forms may be one field, and that no audit has examined.
 func UnauditedForms(table *iceberg.Table) []*columns.Forms {
@@ -50,7 +50,8 @@ func auditForms(ctx context.Context, job *Job) (map[string]bool, error) {
 			return nil
 		})
 	})
-	if _, isDamage := errors.AsType[*iceberg.Damage](err); isDamage || errors.Is(err, errSearchDone) { // damage is reported separately
+	// A corrupt file is reported separately.
+	if _, isDamage := errors.AsType[*iceberg.Damage](err); isDamage || errors.Is(err, errSearchDone) {
 		return a.isOneField, nil
 	}
 	return a.isOneField, err

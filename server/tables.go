@@ -100,6 +100,7 @@ func (h *host) startConverter(plane tablePlane, name string, clusterID func() st
 		Store: *h.tableStore, Broker: name, Dial: h.dialForTables, ClusterID: clusterID, Lineage: lineage, Registry: openRegistry,
 		DefaultMaxLag: h.config.Kafka.TableMaxLag, SnapshotRetention: h.snapshotRetention(), Logger: h.logger, Registerer: h.registry,
 		CheckStore: guard.check, Produced: h.produceRequests, WideningFiles: tableoverride.Of(&h.config).WideningFiles,
+		RewriteFiles: tableoverride.Of(&h.config).RewriteFiles,
 	}).Run)
 	return nil
 }

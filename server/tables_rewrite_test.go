@@ -9,6 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/server"
+	"github.com/cpnode/cpnode/server/tableoverride"
 	"github.com/cpnode/cpnode/test/framework/tablerows"
 	"github.com/cpnode/cpnode/test/framework/testbed"
 )
@@ -60,7 +62,7 @@ func TestATableThatGoesBackBeforeItsRewriteIsRewrittenAgain(t *testing.T) {
 
 func TestARewriteWidensAColumnBeforeItDecodesARow(t *testing.T) {
 	testbed.Run(t, func(t *testbed.Bed) {
-		n := startTableNode(t, nil)
+		n := startTableNode(t, func(c *server.Config) { tableoverride.Set(c, tableoverride.Values{RewriteFiles: 2}) })
 		n.commit(`{"total": 1.5}`, typedAs("int32", "7"), typedAs("string", `"seven"`), `{"total":`)
 		n.configure("table.format", "json")
 		n.commit(`{"total": 2}`)

@@ -284,31 +284,50 @@ func TestNewRowsWaitForALostFileThatAWideningNeeds(t *testing.T) {
 	})
 }
 
-func TestAJobThatPollsBySequenceNumberSeesEveryChangeOfSeveralPasses(t *testing.T) {
+func TestAJobThatPollsBySequenceNumberSeesEveryChangeOfAWidening(t *testing.T) {
 	testbed.Run(t, func(t *testbed.Bed) {
 		n := startSlowlyWideningTable(t)
 		n.recreateAsV3("append", "json")
 		n.fillDays()
 		before := n.lineages("_timestamp")
 		n.commit(strings.Replace(typedAs("string", `"none"`), `"x"`, `"amount"`, 2))
-		var polled int64
-		copies := map[int64]any{}
-		n.eachVersion(func(metadata *tablerows.Metadata, rows []tablerows.Row) {
-			for _, row := range rows {
-				if lineage := tablerows.LineageOf(row); lineage.LastUpdated > polled {
-					copies[lineage.RowID] = row["amount"]
-				}
-			}
-			polled = metadata.Snapshots[len(metadata.Snapshots)-1].SequenceNumber
-		})
 		require.Equal(t, "string", n.metadata().Schema().Types()["amount"])
-		for _, row := range n.rows() {
-			require.Equal(t, row["amount"], copies[tablerows.LineageOf(row).RowID])
-			if row["amount"] == nil {
-				require.Equal(t, before[row["_timestamp"]], tablerows.LineageOf(row))
+		n.checkPolling(before)
+	})
+}
+
+func TestAJobThatPollsBySequenceNumberSeesEveryChangeOfARewrite(t *testing.T) {
+	testbed.Run(t, func(t *testbed.Bed) {
+		n := startTableNode(t, func(c *server.Config) { tableoverride.Set(c, tableoverride.Values{RewriteFiles: 5}) })
+		n.recreateAsV3("append", "json")
+		n.fillDays()
+		before := n.lineages("_timestamp")
+		n.configure("table.column.types", "amount:string")
+		n.rewrite()
+		n.commit(`{"amount": 2}`) // this row waits for the renewal
+		n.checkPolling(before)
+	})
+}
+
+// checkPolling verifies that a job that polls each version by sequence number ends with the current amounts, and that the rows without an
+// amount still have their earlier lineage, which before holds by timestamp.
+func (n *tableNode) checkPolling(before map[any]tablerows.Lineage) {
+	var polled int64
+	copies := map[int64]any{}
+	n.eachVersion(func(metadata *tablerows.Metadata, rows []tablerows.Row) {
+		for _, row := range rows {
+			if lineage := tablerows.LineageOf(row); lineage.LastUpdated > polled {
+				copies[lineage.RowID] = row["amount"]
 			}
 		}
+		polled = metadata.Snapshots[len(metadata.Snapshots)-1].SequenceNumber
 	})
+	for _, row := range n.rows() {
+		require.Equal(n, row["amount"], copies[tablerows.LineageOf(row).RowID])
+		if row["amount"] == nil {
+			require.Equal(n, before[row["_timestamp"]], tablerows.LineageOf(row))
+		}
+	}
 }
 
 func TestARewriteRenewsOnlyTheRowsThatItChanges(t *testing.T) {

@@ -56,8 +56,10 @@ type Config struct {
 	SnapshotRetention time.Duration
 	// WideningFiles limits the files that one pass of a widening examines, unless WideningFiles is 0.
 	WideningFiles int
-	Logger        *slog.Logger
-	Registerer    prometheus.Registerer
+	// RewriteFiles limits the files that one pass of a rewrite replaces, unless RewriteFiles is 0.
+	RewriteFiles int
+	Logger       *slog.Logger
+	Registerer   prometheus.Registerer
 }
 
 // Converter converts topics to tables on one broker, with a follower for each table.

@@ -158,6 +158,7 @@ func (f *follower) rules(t *ops.DescribeTableResponse) *maintain.Rules {
 	now := f.now()
 	rules := &maintain.Rules{Now: now, FileBytes: f.fileBytes, ExpireBefore: now.Add(-f.SnapshotRetention), Damaged: f.upkeep.damaged}
 	rules.WideningFiles = f.WideningFiles
+	rules.RewriteFiles = f.RewriteFiles
 	rules.RedoBelow = f.table.RedoBelow
 	if f.table.Widening != nil { // a merge would drop the new columns, which the table's schema does not have yet
 		rules.RedoBelow = math.MaxInt64

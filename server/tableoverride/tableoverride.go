@@ -14,6 +14,8 @@ type Values struct {
 	SnapshotRetention time.Duration
 	// WideningFiles replaces the number of files that one pass of a widening examines.
 	WideningFiles int
+	// RewriteFiles limits the files that one pass of a rewrite replaces, unless RewriteFiles is 0.
+	RewriteFiles int
 	// GlueTransport carries the requests to AWS Glue, which are then signed with test credentials.
 	GlueTransport http.RoundTripper
 }

@@ -52,6 +52,8 @@ type Rules struct {
 	RedoBelow int64
 	// WideningFiles limits the files that one pass of a widening examines. The default is maxMergedFiles.
 	WideningFiles int
+	// RewriteFiles limits the files that one pass of a rewrite replaces, unless RewriteFiles is 0.
+	RewriteFiles int
 	// IsMetadataStale means that the table needs a new metadata file, even if no other file changes.
 	IsMetadataStale bool
 }

@@ -21,7 +21,8 @@ func Redo(ctx context.Context, job *Job, replace Replacer) (Result, error) {
 	}
 	var taken redoBatch
 	for i, f := range old {
-		if !taken.add(&p.Rules, &f.File) {
+		isAtLimit := p.RewriteFiles > 0 && i == p.RewriteFiles
+		if isAtLimit || !taken.add(&p.Rules, &f.File) {
 			old = old[:i]
 			p.more = true
 			break

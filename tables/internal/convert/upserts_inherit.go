@@ -48,6 +48,22 @@ func (r *typedRow) keepWhole(value []byte) {
 	}
 }
 
+// respell replaces each name in missing with the spelling under which the inferred type t has the field. A name stays if the plain JSON row
+// also has another spelling, because the two members are then different fields.
+func respell(missing []string, t *datum.Type, row []byte) {
+	for i, name := range missing {
+		if fieldOf(t, name) >= 0 {
+			continue
+		}
+		own := t.Fields[columns.Builtins:]
+		at := slices.IndexFunc(own, func(f datum.Field) bool { return !f.Rest && declared.AreSpellings(f.Name, name) })
+		isOtherSpelling := func(m member) bool { return m.name != name && declared.AreSpellings(m.name, name) }
+		if at >= 0 && !slices.ContainsFunc(splitRow(row), isOtherSpelling) {
+			missing[i] = own[at].Name
+		}
+	}
+}
+
 // earlierRecords yields the round's earlier records with the same key as record i, newest first, and stops at a deletion.
 func (u *upserts) earlierRecords(i int32) iter.Seq[int32] {
 	return func(yield func(int32) bool) {

@@ -91,6 +91,9 @@ func (w *rowWriter) write(ctx context.Context, i int32, stored *typedRow) error 
 	row := w.decode(&r, c)
 	if c.hasPlaceholders {
 		row.keepWhole(whole)
+		if w.layout.Schema.OneColumnPerField {
+			respell(missing, row.typ, whole)
+		}
 		w.inheritance.fill(&row, append(missing, row.clearPlaceholders()...), w.earlierRows(i, stored))
 	}
 	// tryAdd fails if the row would take too much memory. The value is then stored as raw bytes.

@@ -201,15 +201,22 @@ func (u *upserts) fieldsMissingFrom(i int32) [][]*columns.Column {
 		return schema.Unfed(u.rows[i].shape.typ)
 	}
 	members := membersOf(u.rows[i].value)
-	keys := map[string]bool{}
+	// A member that has a column under its own name is not a spelling of another undeclared column.
+	keys, sharedKeys := map[string]bool{}, map[string]bool{}
 	for name := range members {
 		keys[declared.SpellingKey(name)] = true
+		hasName := func(c *columns.Column) bool { return c.Source == name }
+		if schema.OneColumnPerField && !slices.ContainsFunc(schema.Root.Children, hasName) {
+			sharedKeys[declared.SpellingKey(name)] = true
+		}
 	}
 	// The shape of plain JSON does not show which members this record has. So start from all fields, which is what Unfed returns for an
 	// empty row type, and remove the record's members. members is nil if the value is not a valid JSON object. Such a value reveals nothing
 	// about the database's columns, so no field is reported.
 	return slices.DeleteFunc(schema.Unfed(schema.RowType(nil, nil)), func(field []*columns.Column) bool {
-		return members == nil || members[field[0].Source] != nil || (field[0].AnySpelling && keys[declared.SpellingKey(field[0].Source)])
+		key := declared.SpellingKey(field[0].Source)
+		hasSpelling := sharedKeys[key] || (field[0].AnySpelling && keys[key])
+		return members == nil || members[field[0].Source] != nil || hasSpelling
 	})
 }
 

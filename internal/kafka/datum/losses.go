@@ -118,15 +118,19 @@ func (a *Arena) Lose(field, reason string) Value {
 	return Value{}
 }
 
-// RepairJSON returns JSON text with U+FFFD in place of the bytes that are not UTF-8, and records a loss for each affected field. Log
-// shippers cut lines inside a character, and such a byte must not make the record's other fields unreadable.
+// maxRepairsReported bounds the losses of each kind of repair, because finding a path takes time in proportion to its depth.
+const maxRepairsReported = 64
+
+// RepairJSON returns JSON text with null in place of NaN and the infinities, and with U+FFFD in place of the bytes that are not UTF-8, and
+// records a loss for each affected field. Log shippers cut lines inside a character, and such a byte must not make the record's other
+// fields unreadable.
 func (a *Arena) RepairJSON(text []byte) []byte {
-	const maxReported = 64 // finding a path takes time in proportion to its depth
+	text = a.loseNonFinite(text)
 	if utf8.Valid(text) {
 		return text
 	}
-	d := jsontext.NewDecoder(bytes.NewBuffer(text), jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
-	for reported := 0; reported < maxReported; {
+	d := newLenientDecoder(text)
+	for reported := 0; reported < maxRepairsReported; {
 		from := d.InputOffset()
 		if _, err := d.ReadToken(); err != nil {
 			break // the caller's parser reports a syntax error
@@ -137,6 +141,10 @@ func (a *Arena) RepairJSON(text []byte) []byte {
 		}
 	}
 	return bytes.ToValidUTF8(text, []byte("\uFFFD"))
+}
+
+func newLenientDecoder(text []byte) *jsontext.Decoder {
+	return jsontext.NewDecoder(bytes.NewBuffer(text), jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
 }
 
 // pathOf returns the dotted names of the members that lead to the decoder's last token.

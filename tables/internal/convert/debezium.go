@@ -119,8 +119,16 @@ func eventOfJSON(value []byte) (_ event, row []byte) {
 		Source  jsontext.Value `json:"source"`
 		Deleted jsontext.Value `json:"__deleted"`
 	}
-	if err := json.Unmarshal(value, &whole, lenient); err != nil {
+	masked := datum.MaskNonFinite(value)
+	if err := json.Unmarshal(masked, &whole, lenient); err != nil {
 		return event{hasPlaceholders: hasJSONPlaceholders(value)}, value
+	}
+	if !bytes.Equal(masked, value) { // the row must have the original values
+		for _, m := range splitRow(value) {
+			if m.name == "after" {
+				whole.After = m.value
+			}
+		}
 	}
 	hasRows := len(whole.Before)+len(whole.After) > 0
 	isEnvelope := whole.Op != "" && whole.Source.Kind() == '{' && hasRows

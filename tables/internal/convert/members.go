@@ -26,7 +26,7 @@ type member struct {
 // named value.
 func splitRow(row []byte) (members []member) {
 	text := bytes.TrimPrefix(row, []byte("\uFEFF"))
-	d := jsontext.NewDecoder(bytes.NewBuffer(text), lenient)
+	d := jsontext.NewDecoder(bytes.NewBuffer(datum.MaskNonFinite(text)), lenient)
 	readValue := func(name string) bool {
 		value, err := d.ReadValue()
 		end := len(row) - len(text) + int(d.InputOffset())

@@ -91,9 +91,9 @@ func (k *keyForm) add(field string, isPresent bool) {
 	}
 }
 
-// membersOf returns the members of a JSON object, or nil if the text is not a JSON object.
+// membersOf returns the members of a JSON object, or nil if the text is not a JSON object. NaN and the infinities are masked.
 func membersOf(text []byte) (members map[string]jsontext.Value) {
-	if err := json.Unmarshal(text, &members, jsontext.AllowInvalidUTF8(true)); err != nil {
+	if err := json.Unmarshal(datum.MaskNonFinite(text), &members, jsontext.AllowInvalidUTF8(true)); err != nil {
 		return nil
 	}
 	return members

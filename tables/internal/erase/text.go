@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/cpnode/cpnode/internal/kafka/datum"
 	"github.com/cpnode/cpnode/internal/kafka/schemaframe"
 	"github.com/cpnode/cpnode/tables/internal/columns"
 	"github.com/cpnode/cpnode/tables/internal/declared"
@@ -47,8 +48,11 @@ func eachValueWithin(text jsontext.Value, outer []string, encodings int, visit v
 	case kind == '"' && encodings < maxEncodings && bytes.ContainsAny(text, "[{\\"):
 		inner, _ := jsontext.AppendUnquote(nil, text) // the recursive call validates the result
 		eachValueWithin(inner, outer, encodings+1, visit)
-	case (kind == '{' || kind == '[') && text.IsValid(lenient):
-		eachValue(text, outer, encodings, visit)
+	case kind == '{' || kind == '[':
+		text = datum.NullNonFinite(text)
+		if text.IsValid(lenient) {
+			eachValue(text, outer, encodings, visit)
+		}
 	}
 }
 
@@ -57,7 +61,7 @@ func jsonOf(value []byte) []byte {
 	if frame, hasFrame := schemaframe.OfValue(value, nil); hasFrame {
 		value, _, _ = frame.Record(false) // only Protobuf has a part that can fail
 	}
-	value = bytes.TrimPrefix(value, []byte("\uFEFF"))
+	value = datum.NullNonFinite(bytes.TrimPrefix(value, []byte("\uFEFF")))
 	if !jsontext.Value(value).IsValid(lenient) {
 		return nil
 	}

@@ -62,6 +62,7 @@ func New(known *datum.Type, columnsLeft int, declarations *declared.Field) *Infe
 // Observe extends the type so that it holds a record. A record that is not JSON changes nothing. The record is scanned again if the first
 // scan shows that two spellings are different fields (see recordFilled), so that each spelling gets its own member.
 func (in *Inference) Observe(record []byte) {
+	record = datum.NullNonFinite(record) // as datum.Arena.RepairJSON does for the reader
 	in.mustRepeat = true
 	for scans := 0; in.mustRepeat && scans < maxScans; scans++ {
 		in.mustRepeat = false

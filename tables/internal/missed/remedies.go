@@ -43,8 +43,9 @@ func (f Field) describe(t Table) string {
 			"and correct the producer, or add the field to the records' schema", f.Name)
 	case f.Cause == Inexact:
 		return fmt.Sprintf("the field %.100q has values that are rounded, null or without a column; _kafka.error has the reason, and "+
-			"_kafka.value or _kafka.other_fields has the originals; in plain JSON, declare a decimal or a string in table.column.types, "+
-			"and run `cpnode table rewrite`; otherwise correct the schema or the producer for later rows; %s", f.Name, earlierRows)
+			"_kafka.value or _kafka.other_fields has the originals; for rounded numbers in plain JSON, declare a decimal or a string in "+
+			"table.column.types, and run `cpnode table rewrite`; otherwise correct the schema or the producer for later rows; %s",
+			f.Name, earlierRows)
 	case f.Cause == WrongType:
 		return fmt.Sprintf("the field %.100q has values that do not fit the type of its column, so the column has null or a rounded "+
 			"number, and _kafka.other_fields has the original value; correct the producer, or declare another type in table.column.types "+

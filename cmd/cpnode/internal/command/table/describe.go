@@ -123,7 +123,8 @@ func printTable(p *output.Printer, t *describedTable) {
 	p.Linef("format    Iceberg v%s", topicconfig.TableFormatVersion.Of(t.Config))
 	p.Linef("rows      %d, in %s of %s", t.Totals.Rows, output.Counted(t.Totals.Files, "file"), output.Size(t.Totals.Bytes))
 	if t.Totals.Undecoded > 0 {
-		p.Linef("undecoded %s; _kafka.error has the reasons, which may concern single fields", output.Counted(t.Totals.Undecoded, "row"))
+		p.Linef("errors    %s written with an error in a field or in the whole record; _kafka.error has the reasons",
+			output.Counted(t.Totals.Undecoded, "row"))
 	}
 	if t.Totals.Keyless > 0 {
 		p.Linef("keyless   %s skipped for having no key", output.Counted(t.Totals.Keyless, "record"))
@@ -190,8 +191,13 @@ func printMissed(p *output.Printer, t *ops.TableInfo) {
 }
 
 func printSplit(p *output.Printer, t *ops.TableInfo) {
+	remedy := fmt.Sprintf("; `%s table rewrite %s` corrects that", cli.Program, topicinfo.TableName(t))
+	// The report of missed rows has the remedy for a split: a rewrite without a declared type could turn a numeric column into text.
+	if slices.ContainsFunc(t.Missed.Fields, func(f store.TableMissedField) bool { return f.Cause == "split" }) {
+		remedy = ""
+	}
 	for line := range strings.Lines(t.Split) {
-		p.Linef("warning   %s; `%s table rewrite %s` corrects that", strings.TrimSpace(line), cli.Program, topicinfo.TableName(t))
+		p.Linef("warning   %s%s", strings.TrimSpace(line), remedy)
 	}
 	if isRewriting(t) {
 		p.Line("rewrite   under way")

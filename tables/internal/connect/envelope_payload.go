@@ -37,6 +37,10 @@ func (r *envelopeReader) read(record []byte, a *datum.Arena) (datum.Value, error
 		return datum.Value{}, errOtherSchema
 	}
 	a.Charge(0, len(payload)) // charged once for all copied text; only the values can multiply
+	// Invalid UTF-8 alone needs no repair, because the decoder handles that for each field.
+	if hasNonFinite := !bytes.Equal(datum.NullNonFinite(payload), payload); hasNonFinite {
+		payload = a.RepairJSON(payload)
+	}
 	d := newDecoder(payload)
 	defer d.release()
 	v := r.root.read(d, a)

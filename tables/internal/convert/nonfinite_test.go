@@ -39,6 +39,20 @@ func TestANonFiniteNumberDoesNotHideADebeziumEvent(t *testing.T) {
 	require.Equal(t, "1 n:inexact", x.report())
 }
 
+func TestANonFiniteNumberInAConnectEnvelopeAffectsOnlyItsField(t *testing.T) {
+	const envelope = `{"schema": {"type": "struct", "fields": [{"field": "n", "type": "double", "optional": true},
+		{"field": "doc", "type": "string"}, {"field": "__deleted", "type": "string", "optional": true}]}, "payload": `
+	x := newLevel12Table(t, "json", true)
+	x.isLevel13 = true
+	x.produce(0, "1", envelope+`{"n": 1, "doc": "large"}}`)
+	x.change("c", "2", `{"n": 2.5, "doc": "deleted"}`)
+	x.produce(0, "1", envelope+`{"n": NaN, "doc": `+quotedPlaceholder+`}}`)
+	x.produce(0, "2", envelope+`{"n": -Infinity, "doc": "", "__deleted": "true"}}`)
+	x.change("c", "3", `{"n": 3.5, "doc": "new"}`)
+	require.Equal(t, "[large][new]", x.sorted("doc"))
+	require.Contains(t, x.report(), "n:inexact")
+}
+
 func TestANonFiniteNumberDoesNotHideAValueFromAnErasure(t *testing.T) {
 	x := newLevel12Table(t, "json", false)
 	x.isLevel13 = true

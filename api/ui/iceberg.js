@@ -74,14 +74,20 @@ function lag(t, now) {
   return `${count(offsets, 'offset')}, of which the oldest has waited ${span(now - since)}`;
 }
 
+/**
+ * The report of missed rows has its own remedy for a split, because a rewrite without a declared type could turn a numeric column into text.
+ * @param {IcebergTable} t
+ */
+const splitRemedy = t => !t.missed?.fields.some(field => field.cause === 'split')
+  && [h('code', `cpnode table rewrite kafka.${t.name}`), ' corrects that.'];
+
 /** @param {IcebergTable} t */
 const faults = t => [
   t.problem && h('p.caveat', h('b', 'New records do not reach the table: '), t.problem),
   t.damage?.trim().split('\n').map(line => h('p.caveat', h('b', 'Missing or corrupt: '), line)),
   t.missed && h('p.caveat', h('b', `${count(t.missed.rows, 'row')} at most, missing or incomplete. `), 'Query results are wrong:'),
   t.missed?.fields.map(field => h('p.caveat', h('b', field.name ? `${field.name}: ` : 'Whole records: '), prose(field.text), '.')),
-  t.split?.trim().split('\n').map(line => h('p.caveat', h('b', 'Split column: '), line, '. ',
-    h('code', `cpnode table rewrite kafka.${t.name}`), ' corrects that.')),
+  t.split?.trim().split('\n').map(line => h('p.caveat', h('b', 'Split column: '), line, '. ', splitRemedy(t))),
   (t.rewritten ?? 0) < (t.rewrites ?? 0) && h('p.caveat', 'A rewrite of the table is under way.'),
   t.erasure_at !== undefined && h('p.caveat',
     `Rows are being erased: ${count((t.erasures ?? 0) - servedErasures(t), 'request')}, the oldest since ${dateAndTime(t.erasure_at)}.`),
@@ -148,7 +154,8 @@ const describe = (t, now) => [
     ['Mode', mode(t)],
     ['Format', `Iceberg v${t.config['table.format.version'] ?? '2'}`],
     ['Rows', exact(t.totals.rows)],
-    ['Undecoded rows', [about(t.totals.undecoded), t.totals.undecoded > 0 && prose('; `_kafka.error` has the reasons')]],
+    ['Rows with errors', [about(t.totals.undecoded),
+      t.totals.undecoded > 0 && prose('; an error concerns a field or the whole record, and `_kafka.error` has the reasons')]],
     ['Erased', erased(t)],
     ['Data files', exact(t.totals.files)],
     ['Size', size(t.totals.bytes)],

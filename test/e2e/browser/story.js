@@ -405,7 +405,7 @@ await tell({
     await sees('.tabs', /ChartsConfiguration$/);
     asShop('topic alter page-views --config table.enable=true --config table.max.lag.ms=1000');
     await tab('Table');
-    await sees('.pairs', /Namekafka.page_viewsStateactiveModeappendFormatIceberg v2Rows3Undecoded rows1;.*Data files1Size[\d.]+ KiBLagnone/);
+    await sees('.pairs', /Namekafka.page_viewsStateactiveModeappendFormatIceberg v2Rows3Rows with errors1;.*Data files1Size[\d.]+ KiBLagnone/);
     await sees('tr', /^_kafka.offsetlong/);
     await sees('.rows tr', /Zsecondnull$/);
     await sees('.more', /table.format=json gives each field a column/);

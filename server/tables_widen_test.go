@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"encoding/json"
 	"fmt"
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
@@ -213,6 +214,31 @@ func TestAWideningTakesSeveralPassesAndRewritesOnlyFilesWithValues(t *testing.T)
 		require.Contains(t, progress, `{"types":{"amount":"double"},"done":4,"files":12}`)
 		require.Equal(t, "long", kinds[0], "the first pass does not end the widening")
 		require.Equal(t, "double", n.metadata().Schema().Types()["amount"])
+	})
+}
+
+func TestALargeTableShowsItsWideningBeforeTheFirstPass(t *testing.T) {
+	testbed.Run(t, func(t *testbed.Bed) {
+		n := startTableNode(t, nil)
+		n.recreateAsV3("append", "json")
+		const largeRows = 4
+		incompressible := make([]byte, 300<<10)
+		random := rand.NewChaCha8([32]byte{})
+		for range largeRows {
+			_, _ = random.Read(incompressible) // never fails
+			n.commit(`{"amount": 1, "padding": "` + base64.StdEncoding.EncodeToString(incompressible) + `"}`)
+		}
+		n.commit(strings.Replace(typedAs("string", `"none"`), `"x"`, `"amount"`, 2))
+		var progress []string
+		n.eachVersion(func(metadata *tablerows.Metadata, _ []tablerows.Row) {
+			if text := metadata.Properties["cpnode.widening"]; text != "" {
+				progress = append(progress, text)
+				require.Equal(t, "long", metadata.Schema().Types()["amount"])
+			}
+		})
+		require.Len(t, progress, 1, "one pass ends the widening, and needs no renewal")
+		require.Contains(t, progress[0], `{"types":{"amount":"string"},"done":0,`)
+		require.ElementsMatch(t, []any{"1", "1", "1", "1", "none"}, column(n.rows(), "amount"))
 	})
 }
 

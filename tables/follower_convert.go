@@ -50,15 +50,14 @@ func (f *follower) runRound(ctx context.Context, v *view) {
 	}
 }
 
-// convert runs one round and commits it. If the new rows need wider columns, convert instead runs the first pass of a widening, and
-// returns errHeld.
+// convert runs one round and commits it. If the new rows need wider columns, convert instead begins a widening, and returns errHeld.
 func (f *follower) convert(ctx context.Context, v *view) error {
 	f.upkeep.awaitsRequest = false
 	plan, err := f.tryRound(ctx, v)
 	if plan == nil || err != nil {
 		return err
 	}
-	err = f.withMemory(ctx, f.passBytes(plan.table), func() error { return f.widenFrom(ctx, plan.table, plan.widening) })
+	err = f.withMemory(ctx, f.passBytes(plan.table), func() error { return f.beginWidening(ctx, plan.table, plan.widening) })
 	if err != nil {
 		return f.explainWidening(ctx, plan.table, err)
 	}

@@ -30,6 +30,24 @@ func (f *follower) newWidening(ctx context.Context, t *ops.DescribeTableResponse
 	return &iceberg.Widening{Schema: schema.BeginWidening(joins), Below: f.table.Current().SequenceNumber + 1, Files: t.Totals.Files}, nil
 }
 
+// A table within both limits is widened in a moment, so a commit that only announces the widening is not worth its cost.
+const (
+	maxUnannouncedBytes = 1 << 20
+	maxUnannouncedFiles = 100
+)
+
+// beginWidening makes the first commit of a widening. The first pass over a large table takes long, and users see only committed progress,
+// so such a table first commits the initial state alone. Below feature level 13, no version may contain a running widening.
+func (f *follower) beginWidening(ctx context.Context, t *ops.DescribeTableResponse, widening *iceberg.Widening) error {
+	isSmall := t.Totals.Bytes <= maxUnannouncedBytes && t.Totals.Files <= maxUnannouncedFiles
+	if isSmall || !t.HasLevel13 {
+		return f.widenFrom(ctx, t, widening)
+	}
+	tasks := f.table.Tasks
+	tasks.Widening = widening
+	return f.commitTasks(ctx, t, &tasks)
+}
+
 // widen runs the next pass of the running widening.
 func (f *follower) widen(ctx context.Context, t *ops.DescribeTableResponse) error {
 	err := f.widenFrom(ctx, t, f.table.Widening)
@@ -96,7 +114,8 @@ func (f *follower) endWidening(change *iceberg.Change, schema *columns.Schema) {
 		change.Missed = new(f.table.Missed)
 		change.Missed.ForgetJoined(slices.Collect(maps.Keys(ended.Schema.Joining())), schema.SplitPaths())
 	}
-	if hadEarlierPasses := f.table.Widening != nil; hadEarlierPasses && len(ended.Schema.Changing()) > 0 {
+	hadEarlierPasses := f.table.Widening != nil && f.table.Widening.Done > 0
+	if hadEarlierPasses && len(ended.Schema.Changing()) > 0 {
 		change.Tasks.Widening = f.table.NewRenewal(ended.Below, change)
 	}
 }
@@ -134,7 +153,7 @@ func (f *follower) joinStored(ctx context.Context, t *ops.DescribeTableResponse)
 	}
 	widening.JoinsStored = true
 	widening.CheckedID = job.Schema.LastColumnID
-	return f.widenFrom(ctx, t, widening)
+	return f.beginWidening(ctx, t, widening)
 }
 
 // storedSurvey holds the findings of the last attempt of joinStored. The survey of a large table can take so long that another broker takes

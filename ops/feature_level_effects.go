@@ -25,6 +25,7 @@ var levelEffects = []struct {
 		"access to the old table."},
 	{13, "Each table joins the columns of a field that has several types or spellings, if no value changes. New rows wait meanwhile, " +
 		"and columns such as amount_2 disappear."},
+	{13, "The ACLs of a topic no longer apply to the table of an earlier topic with the same name."},
 	{13, "Retention and compaction wait for an active table without the limit of one day, so the topic of a failing table grows."},
 }
 

@@ -88,7 +88,7 @@ func (r *UndeleteTableRequest) decide(tx *store.ReadTx, _ int64) (tableDecision,
 		return rejectTableChange(InvalidConfig, "the topic's table.* configs have changed, and no longer fit the table; set them back"), nil
 	}
 	t.PurgeAt = 0
-	isDerived := rulesOf(tx).supersedesTables() && hasNameWith(&t, automaticSuffix)
+	isDerived := rulesOf(tx).supersedesTables() && hasAutomaticName(&t)
 	t.TopicName = cmp.Or(topic.Name, t.TopicName) // it may have been restored under another name meanwhile
 	if topic.Name != "" && !topic.Deleted {
 		t.Superseded = false

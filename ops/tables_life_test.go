@@ -127,7 +127,7 @@ func TestADroppedTableIsSupersededToo(t *testing.T) {
 	require.Equal(t, map[store.TopicID]string{smallTopic: "small_old*", secondTopic: "small"}, c.names())
 }
 
-func TestLevel13RenamesTheTablesOfTopicsThatWereCreatedAgain(t *testing.T) {
+func TestLevel13SupersedesTheTablesOfTopicsThatWereCreatedAgain(t *testing.T) {
 	c := newTabled(t, "")
 	c.level(12)
 	c.trash(smallTopic)
@@ -136,7 +136,7 @@ func TestLevel13RenamesTheTablesOfTopicsThatWereCreatedAgain(t *testing.T) {
 	c.createAgain(thirdTopic, true)
 	require.Equal(t, map[store.TopicID]string{smallTopic: "small", secondTopic: "small_2", thirdTopic: "small_3"}, c.names())
 	c.takes(&ops.RaiseFeatureLevel{Level: 13}, c.now)
-	require.Equal(t, map[store.TopicID]string{smallTopic: "small_old*", secondTopic: "small_2*", thirdTopic: "small"}, c.names())
+	require.Equal(t, map[store.TopicID]string{smallTopic: "small*", secondTopic: "small_2*", thirdTopic: "small_3"}, c.names())
 }
 
 func (c *tabled) recreateTable() {

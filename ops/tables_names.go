@@ -14,10 +14,7 @@ import (
 // supersededSuffix follows the name of a table that has yielded its name.
 const supersededSuffix = "_old"
 
-var (
-	numberSuffix    = regexp.MustCompile(`^_[0-9]+$`)
-	automaticSuffix = regexp.MustCompile(`^(` + supersededSuffix + `)?(_[0-9]+)?$`)
-)
+var automaticSuffix = regexp.MustCompile(`^(` + supersededSuffix + `)?(_[0-9]+)?$`)
 
 // PlainTableName returns the name that a topic's table gets if the name is free. The name is in lower case, and has underscores for
 // dots and hyphens, since engines fold case and split names at dots.
@@ -26,10 +23,10 @@ func PlainTableName(topicName string) string {
 	return name[:min(len(name), maxTableName)]
 }
 
-// hasNameWith reports whether a table's name is its plain name, followed by a suffix that matches the pattern.
-func hasNameWith(t *store.Table, pattern *regexp.Regexp) bool {
+// hasAutomaticName reports whether a table's name follows from its topic's name, rather than from a user's choice.
+func hasAutomaticName(t *store.Table) bool {
 	suffix, hasPlainName := strings.CutPrefix(t.Name, PlainTableName(t.TopicName))
-	return hasPlainName && pattern.MatchString(suffix)
+	return hasPlainName && automaticSuffix.MatchString(suffix)
 }
 
 // putTableUnderOwnName writes a table under the name that follows from the table's topic. A superseded table that has this name is
@@ -123,7 +120,7 @@ func reattachTables(tx *store.WriteTx, topic store.TopicID, oldName, newName str
 		if t.TopicID != topic || isUnchanged || (!isListed && !followsName) {
 			return nil
 		}
-		isRenamed := followsName && isListed && hasNameWith(&t, automaticSuffix)
+		isRenamed := followsName && isListed && hasAutomaticName(&t)
 		t.TopicName = newName
 		t.Superseded = false
 		if isRenamed {
@@ -139,7 +136,8 @@ type tableRow struct {
 	store.Table
 }
 
-// supersedeEarlierTables applies the rules of this file to the tables of a cluster that reaches feature level 13.
+// supersedeEarlierTables marks the superseded tables of a cluster that reaches feature level 13. All tables keep their names, because
+// queries already use those names.
 func supersedeEarlierTables(tx *store.WriteTx, all []tableRow) error {
 	newest := map[string]tableRow{} // by topic name
 	for _, t := range all {
@@ -147,7 +145,6 @@ func supersedeEarlierTables(tx *store.WriteTx, all []tableRow) error {
 			newest[t.TopicName] = t
 		}
 	}
-	var suffixed []tableRow
 	for _, t := range all {
 		owner, isLive, err := tx.TopicByName(t.TopicName)
 		if !isLive {
@@ -160,15 +157,6 @@ func supersedeEarlierTables(tx *store.WriteTx, all []tableRow) error {
 		if err != nil {
 			return err
 		}
-		if isLive && !t.Superseded && t.PurgeAt == 0 && hasNameWith(&t.Table, numberSuffix) {
-			suffixed = append(suffixed, t)
-		}
 	}
-	return each(suffixed, func(t tableRow) error {
-		_, holder, _, err := (&DescribeTableRequest{Name: PlainTableName(t.TopicName)}).Find(&tx.ReadTx)
-		if err != nil || !holder.Superseded {
-			return err
-		}
-		return putTableUnderOwnName(tx, t.id, t.Table)
-	})
+	return nil
 }

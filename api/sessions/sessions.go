@@ -12,6 +12,7 @@ import (
 	"github.com/jonboulle/clockwork"
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/cpnode/cpnode/internal/base/wake"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode"
 	"github.com/cpnode/cpnode/store"
@@ -66,6 +67,8 @@ type Sessions struct {
 	run uint64
 	// markedSilent has the brokers whose silence this node has proposed, and has not cleared since. It outlasts a term, as a proposal can.
 	markedSilent map[int32]bool
+	// fencing has a channel for the broker whose fencing is being proposed, which is closed when the proposal has ended.
+	fencing map[int32]chan struct{}
 }
 
 // session is the leader's in-memory state for one broker.
@@ -108,7 +111,7 @@ func New(node Node, config Config) *Sessions {
 	if config.Logger == nil {
 		config.Logger = slog.New(slog.DiscardHandler)
 	}
-	s := &Sessions{node: node, config: config, markedSilent: map[int32]bool{}}
+	s := &Sessions{node: node, config: config, markedSilent: map[int32]bool{}, fencing: map[int32]chan struct{}{}}
 	s.metrics = newMetrics(s, config.Registerer)
 	return s
 }
@@ -118,7 +121,14 @@ func New(node Node, config Config) *Sessions {
 func (s *Sessions) Heartbeat(
 	ctx context.Context, r *ops.BrokerHeartbeatRequest,
 ) (response *ops.BrokerHeartbeatResponse, index uint64, err error) {
-	if s.renewSession(r) && s.node.ConfirmLeadership(ctx) == nil {
+	isRenewed, fenced := s.renewSession(r)
+	// The broker would otherwise count on a whole session, while the entry that ends its session is about to be committed.
+	if fenced != nil {
+		if err := wake.Wait(ctx, fenced); err != nil {
+			return nil, 0, err
+		}
+	}
+	if isRenewed && s.node.ConfirmLeadership(ctx) == nil {
 		s.metrics.memory.Inc()
 		response = &ops.BrokerHeartbeatResponse{
 			Error:       ops.None,
@@ -151,19 +161,23 @@ func (s *Sessions) Heartbeat(
 }
 
 // renewSession renews the sender's session, if it has one with the same broker epoch. It reports whether the heartbeat can
-// be acknowledged from memory, which requires that Node.Events has not changed since the session was last confirmed.
-func (s *Sessions) renewSession(r *ops.BrokerHeartbeatRequest) bool {
+// be acknowledged from memory, which requires that Node.Events has not changed since the session was last confirmed. If the broker is
+// being fenced, the heartbeat must wait until fenced is closed.
+func (s *Sessions) renewSession(r *ops.BrokerHeartbeatRequest) (isRenewed bool, fenced <-chan struct{}) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	known, ok := s.brokers[r.BrokerID]
 	if !ok || known.epoch != r.BrokerEpoch {
-		return false
+		return false, nil
+	}
+	if done := s.fencing[r.BrokerID]; done != nil {
+		return false, done
 	}
 	known.lastHeartbeat = s.config.Clock.Now()
 	known.isInherited = false
 	known.recordReport(r)
 	s.brokers[r.BrokerID] = known
-	return known.events == s.node.Events()
+	return known.events == s.node.Events(), nil
 }
 
 // storeSession saves a session that was just confirmed against the state. It saves nothing if Run is not running.
@@ -316,12 +330,11 @@ func (s *Sessions) reconcileSessions(tx *store.ReadTx) (expired []ops.FenceSilen
 // fence proposes the fencing of a broker whose session has expired. It checks the session again first, because a heartbeat
 // may have arrived while other brokers were being fenced.
 func (s *Sessions) fence(ctx context.Context, f *ops.FenceSilentBroker) error {
-	s.mu.Lock()
-	silence := s.config.Clock.Since(s.brokers[f.BrokerID].lastHeartbeat)
-	s.mu.Unlock()
-	if silence <= s.config.Timeout {
+	silence, end := s.beginFencing(f.BrokerID)
+	if end == nil {
 		return nil
 	}
+	defer end()
 	lost, err := s.describeLost(ctx, f.BrokerID)
 	if err != nil {
 		return err
@@ -335,4 +348,24 @@ func (s *Sessions) fence(ctx context.Context, f *ops.FenceSilentBroker) error {
 		s.recordLost(*lost)
 	}
 	return nil
+}
+
+// beginFencing makes a broker's heartbeats wait until end is called. end is nil if the broker's session has not expired.
+func (s *Sessions) beginFencing(id int32) (silence time.Duration, end func()) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	silence = s.config.Clock.Since(s.brokers[id].lastHeartbeat)
+	if silence <= s.config.Timeout {
+		return silence, nil
+	}
+	done := make(chan struct{})
+	s.fencing[id] = done
+	return silence, func() {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		close(done)
+		if s.fencing[id] == done {
+			delete(s.fencing, id)
+		}
+	}
 }

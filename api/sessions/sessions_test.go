@@ -228,3 +228,34 @@ func (c *cluster) sessionOf(id int32) session {
 	defer c.mu.Unlock()
 	return c.brokers[id]
 }
+
+// slowFencing is a node that calls before while a fencing is on its way to the log.
+type slowFencing struct {
+	Node
+	before func()
+}
+
+func (n slowFencing) Propose(ctx context.Context, w ops.Write) (raftnode.Result, error) {
+	if _, isFencing := w.(*ops.FenceSilentBroker); isFencing {
+		n.before()
+	}
+	return n.Node.Propose(ctx, w)
+}
+
+func TestNoHeartbeatIsAcknowledgedWhileItsBrokerIsBeingFenced(t *testing.T) {
+	c := newCluster(t)
+	c.reset(map[int32]session{})
+	epoch := c.register(1, "a")
+	c.beat(1, epoch)
+	c.beat(1, epoch)
+	c.Sessions.node = slowFencing{c.node, func() {
+		ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
+		defer cancel()
+		_, _, err := c.Heartbeat(ctx, &ops.BrokerHeartbeatRequest{BrokerID: 1, BrokerEpoch: epoch})
+		require.ErrorIs(t, err, context.DeadlineExceeded)
+	}}
+	c.clock.Advance(2 * timeout)
+	require.NoError(t, c.fenceExpired(t.Context()))
+	require.True(t, c.broker(1).Fenced)
+	require.True(t, c.beat(1, epoch), "the next heartbeat unfences the broker")
+}

@@ -275,7 +275,7 @@ release: ## Build binaries, SBOMs, notices, packages, images, the chart and the 
 	tools/release/build
 
 # The workflow release-check.yml runs each part as a job of its own.
-RELEASE_PARTS := reproducible lint-proof package-test race-some mutants conformance sim-exact sim-seeded sim-new jepsen-quick fuzz-long
+RELEASE_PARTS := reproducible lint-proof package-test race-some race-brokers mutants conformance sim-exact sim-seeded sim-new jepsen-quick fuzz-long
 
 release-check: $(RELEASE_PARTS) ## Run what the gate leaves out, which takes hours.
 
@@ -297,10 +297,9 @@ vulncheck: ## Look for known vulnerabilities in what the binaries call; needs Go
 goflags: ## Print the flags with which a go command shares the build cache with these targets.
 	@echo "$$GOFLAGS"
 
-precompile: ## Fill the build cache for race-core, race-brokers and test-all.
+precompile: ## Fill the build cache for race-core and test-all.
 	$(GO) list -tags=long -export -test ./... >/dev/null
 	$(GO) list -race -export -test $(RACY_CORE) ./raftnode ./store >/dev/null
-	$(GO) list -race -export -tags synctests ./jepsen/sim/run >/dev/null
 	$(GO) tool -C objectstore/s3server/versitygw -n versitygw >/dev/null
 
 DARWIN := CGO_ENABLED=0 GOOS=darwin GOARCH=arm64

@@ -19,7 +19,7 @@ var raceBugs = []mutation.Row{
 		raceIn("mirror.(*transfer).upload")},
 }
 
-// raceIn finds a bug with the gate's own step, make race-brokers. The race detector's report must contain this function.
+// raceIn finds a bug with make race-brokers. The race detector's report must contain this function.
 type raceIn string
 
 // Catch implements mutation.Catcher.

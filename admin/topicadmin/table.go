@@ -40,7 +40,7 @@ func TableNameWarnings(ctx context.Context, plane Plane, topic string, config ma
 	plain := ops.PlainTableName(topic)
 	own, _ := findTable(ctx, plane, &ops.DescribeTableRequest{TopicName: topic})
 	if own != nil && !tableSuffix.MatchString(strings.TrimPrefix(own.Name, plain)) {
-		return earlierTableWarnings(ctx, plane, &own.TableInfo)
+		return nil
 	}
 	other, err := findTable(ctx, plane, &ops.DescribeTableRequest{Name: plain})
 	isHidden := own != nil && ops.HasCode(err, ops.Unauthorized)
@@ -61,32 +61,6 @@ func TableNameWarnings(ctx context.Context, plane Plane, topic string, config ma
 	return []string{fmt.Sprintf("topic %[1]s gets the table kafka.%[3]s, because an older table is named kafka.%[2]s, "+
 		"and queries of that name read the older one; to give the name to the new table, run "+
 		"`cpnode table rename kafka.%[2]s %.196[2]s_old` and then `cpnode table rename kafka.%[3]s %[2]s`", topic, plain, name)}
-}
-
-// earlierTableWarnings reports the name of the table that has yielded its name to a new table. A table counts as new until it has
-// rows, so that later changes of the topic's config do not repeat the warning.
-func earlierTableWarnings(ctx context.Context, plane Plane, own *ops.TableInfo) []string {
-	if own.Totals.Rows > 0 {
-		return nil
-	}
-	// The table that was renamed last has the highest suffix, unless a lower suffix had become free.
-	var earlier *ops.DescribeTableResponse
-	name := own.Name + "_old"
-	for suffix := 2; suffix < maxSuffixesTried; suffix++ {
-		t, _ := findTable(ctx, plane, &ops.DescribeTableRequest{Name: name})
-		if t == nil || t.PurgeAt != 0 {
-			break
-		}
-		if t.Superseded {
-			earlier = t
-		}
-		name = fmt.Sprint(own.Name, "_old_", suffix)
-	}
-	if earlier == nil {
-		return nil
-	}
-	return []string{fmt.Sprintf("kafka.%s is the table of the new topic, and the table of the deleted topic %s is now kafka.%s",
-		own.Name, earlier.TopicName, earlier.Name)}
 }
 
 // TableErasureWarnings says if a config enables a table in a cluster that bounds how long deleted records stay. A user who may not

@@ -31,7 +31,7 @@ func TestCommandsSayWhatATableWillNotGet(t *testing.T) {
 		{exitOK, "", "topic delete-records orders --before 0=-1 --yes" + at, "(?s)kafka.orders keeps its rows.*is missing 7 offsets"},
 		{exitOK, "", "topic delete orders --yes" + at, "continues to drop the table's expired days"},
 		{exitFailed, "", "table describe orders" + at, "(?s)retention days older than .* gets no commit while it is detached"},
-		{exitOK, "", "topic create orders --config table.enable=true" + at, "(?s)table.format=json.*topic orders is now kafka.orders_old\n"},
+		{exitOK, "", "topic create orders --config table.enable=true" + at, "table.format=json"},
 		{exitOK, "", "table list" + at, `(?s)kafka.orders +orders +active.*kafka.orders_old +orders +detached`},
 		{exitFailed, "", "table describe orders_old" + at, "topic     orders, an earlier topic with that name; ACLs name this table as the topic @"},
 		{exitFailed, "", "table rename kafka.orders_old orders" + at, "another table is named orders"},

@@ -182,6 +182,7 @@ func TestSlowBrokerIsAwaitedAndIdleBrokersAreNotProbed(t *testing.T) {
 		require.NoError(t, list.Err())
 		require.Len(t, list.Groups, len(c.healthy)+len(c.victims))
 
+		time.Sleep(2 * time.Second) // a probe may have begun at the instant of the response, and staggers its connections
 		dials := c.dials.Load()
 		t.Never("a probe", 5*time.Second, func() bool { return c.dials.Load() > dials })
 	})

@@ -1,9 +1,9 @@
 // Chapters of story.js: a queue with a dead-letter topic, numbers, exports and ACLs. Each action is first denied to ada, and then allowed.
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
+import { confirm, dialog, fill, go, press, record, search } from './controls.js';
 import { page, picture, sees } from './tools.js';
 
-const dialog = page.locator('dialog');
 const base64 = bytes => Buffer.from(bytes).toString('base64');
 
 /** A job with a binary key, a value that names a schema, and a header that is repeated, null and empty. */
@@ -16,7 +16,7 @@ const badJob = {
 const content = ({ key, key_encoding, value, value_encoding, headers }) => ({ key, key_encoding, value, value_encoding, headers });
 const parseLines = text => text.toString().split('\n').filter(Boolean).map(line => JSON.parse(line));
 
-export function everydayChapters({ cpnode, asShop, open, go, press, fill, confirm, record, search, onceAllowed, actAsAda }) {
+export function everydayChapters({ cpnode, asShop, open, onceAllowed, actAsAda }) {
   const recordsOf = topic => parseLines(asShop(`topic consume ${topic} --exit --raw -o json`)).map(content);
   const preview = () => confirm('Preview');
   const offered = label => page.getByRole('button', { name: label, exact: true }).count();

@@ -1,5 +1,5 @@
-// Command browser tests the web UI with three cpnode processes, running Kafka clients and headless Chromium. story.js
-// inspects the UI and requests changes to the cluster, which this program carries out. `make page` runs it.
+// Command browser tests the web UI with three cpnode processes, running Kafka clients and headless Chromium. A story is a script that
+// inspects the UI and requests changes to its own cluster, which this program carries out. `make page` runs it.
 package main
 
 import (
@@ -13,12 +13,28 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 
 	"github.com/cpnode/cpnode/jepsen/cluster"
 	"github.com/cpnode/cpnode/test/framework/command"
 	"github.com/cpnode/cpnode/test/framework/must"
 )
+
+// scene is the cluster of one story.
+type scene interface {
+	// act carries out a cue of the story, and returns the value that the story receives as JSON.
+	act(ctx context.Context, cue, argument string) any
+	close()
+}
+
+// stories are the scripts in this directory, each with the cluster that it needs.
+var stories = []struct {
+	script   string
+	newScene func(binary, dir string) scene
+}{
+	{"story.js", func(binary, dir string) scene { return newStage(binary, dir) }},
+}
 
 func main() { command.Main("browser", run) }
 
@@ -28,22 +44,32 @@ func run(ctx context.Context, args []string, _ io.Writer) (err error) {
 	binary := flags.String("binary", "bin/cpnode", "the cpnode to run")
 	pictures := flags.String("pictures", "bin/page", "where the pictures go")
 	must.Do(flags.Parse(args))
-	dir := must.Get(os.MkdirTemp("", "cpnode-page-"))
-	if err := must.Try(func() { tell(ctx, newStage(*binary, dir), *pictures) }); err != nil {
-		return fmt.Errorf("%w; the logs of the nodes are in %s", err, dir)
+	selected := must.Get(regexp.Compile(os.Getenv("STORIES")))
+	told := 0
+	for _, story := range stories {
+		if !selected.MatchString(story.script) {
+			continue
+		}
+		dir := must.Get(os.MkdirTemp("", "cpnode-page-"))
+		if err := must.Try(func() { tell(ctx, story.script, story.newScene(*binary, dir), *pictures) }); err != nil {
+			return fmt.Errorf("%s: %w; the logs of the nodes are in %s", story.script, err, dir)
+		}
+		must.Do(os.RemoveAll(dir))
+		told++
 	}
-	return os.RemoveAll(dir)
+	must.Hold(told > 0, "STORIES=%s matches no script", selected)
+	return nil
 }
 
-// tell runs story.js, which writes its commands to standard output, and then stops the cluster.
-func tell(ctx context.Context, s *stage, pictures string) {
+// tell runs a script, which writes its commands to standard output, and then stops the cluster.
+func tell(ctx context.Context, script string, s scene, pictures string) {
 	defer s.close()
 	ctx, stop := context.WithCancel(ctx)
 	defer stop() // the clients run until it ends
 	root := must.Get(cluster.ModuleRoot(ctx))
 	chromium, err := exec.LookPath("chromium")
 	must.Hold(err == nil, "install Chromium: %w", err)
-	story := exec.CommandContext(ctx, "node", filepath.Join(root, "test", "e2e", "browser", "story.js"), chromium, pictures)
+	story := exec.CommandContext(ctx, "node", filepath.Join(root, "test", "e2e", "browser", script), chromium, pictures)
 	story.Stderr = os.Stderr
 	cues, answers := must.Get(story.StdoutPipe()), must.Get(story.StdinPipe())
 	must.Do(story.Start())
@@ -51,7 +77,7 @@ func tell(ctx context.Context, s *stage, pictures string) {
 }
 
 // follow responds to each command with a line of JSON.
-func follow(ctx context.Context, s *stage, cues io.Reader, answers io.Writer) {
+func follow(ctx context.Context, s scene, cues io.Reader, answers io.Writer) {
 	lines := bufio.NewScanner(cues)
 	for lines.Scan() {
 		cue, argument, _ := strings.Cut(lines.Text(), " ")

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
+import { confirm, dialog, fill, go, press, record, search, sortBy, tab } from './controls.js';
 import { everydayChapters } from './everyday.js';
 import { sendFromOtherSites } from './foreign.js';
 import { visitAsTeams } from './teams.js';
@@ -25,9 +26,6 @@ const shipments = Array.from({ length: 8 }, (_, i) => `s-${1040 + i}=${JSON.stri
   order: 7310 + 3 * i, carrier: i % 2 ? 'DHL' : 'UPS', price: `${4 + i}.90`, sent_at: `2026-01-31T08:0${i}:00Z`, note: i ? null : '<b>fragile</b>',
 })}`);
 
-const go = tab => page.locator('header nav').getByText(tab).click();
-const tab = label => page.locator('.tabs').getByText(label).click();
-const record = text => page.locator('.record', { hasText: text }).first();
 const card = node => `.node[href$="${node.id}"]`;
 
 async function leader() {
@@ -53,7 +51,6 @@ async function callAsShop(operation, request) {
   return response.json();
 }
 
-const sortBy = title => page.getByRole('button', { name: title, exact: true }).click();
 /** Waits until a chart has a recorded value that is not zero. */
 const charted = title => sees('.tile:has(.chart)', new RegExp(`^${title}.* agopeak.*GMT\\+5:30`));
 
@@ -92,17 +89,8 @@ async function timeLongLog(when) {
   }
 }
 
-async function search(text) {
-  await page.getByLabel('Filter').fill(text);
-  await page.keyboard.press('Enter');
-}
-
 const offsets = async () => (await page.locator('.record .offset').allTextContents()).map(text => Number(text.replaceAll(',', '')));
 
-const press = label => page.getByRole('button', { name: label, exact: true }).first().click();
-const dialog = page.locator('dialog');
-const fill = (label, text) => dialog.getByRole('textbox', { name: label, exact: true }).fill(text);
-const confirm = label => dialog.getByRole('button', { name: label, exact: true }).click();
 const open = hash => page.goto(`${here.url}/ui#${hash}`);
 const refund = (...more) => JSON.stringify({ type: 'record', name: 'Refund', fields: [{ name: 'order', type: 'long' }, ...more] });
 
@@ -640,7 +628,7 @@ await tell({
     await sees('.done', 'Group <i>audit</i> was deleted.');
   },
 
-  ...everydayChapters({ cpnode, asShop, open, go, press, fill, confirm, record, search, onceAllowed, actAsAda }),
+  ...everydayChapters({ cpnode, asShop, open, onceAllowed, actAsAda }),
 
   async 'a topic is deleted and restored'() {
     await open('topic?name=refunds');

@@ -50,6 +50,7 @@ docs: ## Write the pages that are made from code.
 	go run ./cmd/cpnode config reference --tuning > docs/tuning.md
 	go test ./cmd/cpnode -count=1 -run '^TestMonitoring$$/^reference$$' -update
 	go test ./broker -count=1 -run '^TestAPIVersionsPage$$' -update-page
+	go test ./internal/kafka/groupconfig -count=1 -run '^TestTheManualShowsTheTable$$' -update
 
 clean: ## Remove bin/ and dist/.
 	rm -rf bin dist

@@ -13,7 +13,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/cpnode/cpnode/broker/group"
 	"github.com/cpnode/cpnode/broker/internal/cluster"
 	"github.com/cpnode/cpnode/internal/kafka/topicconfig"
 	"github.com/cpnode/cpnode/ops"
@@ -110,41 +109,21 @@ func inUnits(ms int64, unit time.Duration) int64 {
 }
 
 func (v *configValues) addOfGroups(c *Config) {
-	consumers := c.consumerGroups()
-	shares := c.shareGroups()
 	v.add("group.initial.rebalance.delay.ms", kmsg.ConfigTypeInt, millis(c.InitialRebalanceDelay))
 	v.add("group.max.session.timeout.ms", kmsg.ConfigTypeInt, millis(c.MaxSessionTimeout))
 	v.add("group.max.size", kmsg.ConfigTypeInt, c.MaxGroupMembers)
 	v.add("group.min.session.timeout.ms", kmsg.ConfigTypeInt, millis(c.MinSessionTimeout))
-	v.add("group.consumer.max.size", kmsg.ConfigTypeInt, consumers.MaxMembers)
-	v.add("group.share.max.size", kmsg.ConfigTypeInt, shares.MaxMembers)
+	v.add("group.consumer.max.size", kmsg.ConfigTypeInt, c.consumerGroups().MaxMembers)
+	v.add("group.share.max.size", kmsg.ConfigTypeInt, c.shareGroups().MaxMembers)
 	v.add("group.share.max.share.sessions", kmsg.ConfigTypeInt, cmp.Or(c.MaxShareSessions, defaultMaxShareSessions))
-	v.addGroupNumbers(".", consumers.Default, shares.Default)
-	v.addGroupNumbers(".min.", consumers.Min, shares.Min)
-	v.addGroupNumbers(".max.", consumers.Max, shares.Max)
-	v.addOfStreamsGroups(c.streamsGroups())
-}
-
-func (v *configValues) addOfStreamsGroups(c *group.StreamsConfig) {
-	v.add("group.streams.initial.rebalance.delay.ms", kmsg.ConfigTypeInt, millis(c.InitialRebalanceDelay))
-	v.add("group.streams.max.size", kmsg.ConfigTypeInt, c.MaxMembers)
-	v.add("group.streams.max.standby.replicas", kmsg.ConfigTypeInt, c.MaxStandbyReplicas)
-	v.add("group.streams.num.standby.replicas", kmsg.ConfigTypeInt, c.StandbyReplicas)
-	for prefix, t := range map[string]group.Timing{"group.streams.": c.Default, "group.streams.min.": c.Min, "group.streams.max.": c.Max} {
-		v.add(prefix+"assignment.interval.ms", kmsg.ConfigTypeInt, millis(t.AssignmentInterval))
-		v.add(prefix+"heartbeat.interval.ms", kmsg.ConfigTypeInt, millis(t.HeartbeatInterval))
-		v.add(prefix+"session.timeout.ms", kmsg.ConfigTypeInt, millis(t.SessionTimeout))
-	}
-}
-
-// addGroupNumbers adds the defaults or the bounds of what groups may set. infix follows the type of group in their names.
-func (v *configValues) addGroupNumbers(infix string, consumers group.Timing, shares group.ShareLimits) {
-	numbers := shares.Keys()
-	for key, value := range consumers.Keys() {
-		numbers[key] = value.Milliseconds()
-	}
-	for key, value := range numbers {
-		v.add("group."+strings.Replace(key, ".", infix, 1), kmsg.ConfigTypeInt, value)
+	v.add("group.streams.max.size", kmsg.ConfigTypeInt, c.streamsGroups().MaxMembers)
+	v.add("group.streams.max.standby.replicas", kmsg.ConfigTypeInt, c.streamsGroups().MaxStandbyReplicas)
+	for key, within := range c.groupRanges() {
+		v.add(key.BrokerKey(""), kmsg.ConfigTypeInt, within.Default)
+		if key.BrokerBounds {
+			v.add(key.BrokerKey("min."), kmsg.ConfigTypeInt, within.Min)
+			v.add(key.BrokerKey("max."), kmsg.ConfigTypeInt, within.Max)
+		}
 	}
 }
 

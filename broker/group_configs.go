@@ -6,13 +6,13 @@ import (
 	"maps"
 	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/cpnode/cpnode/broker/group"
 	"github.com/cpnode/cpnode/broker/internal/errcode"
+	"github.com/cpnode/cpnode/internal/kafka/groupconfig"
 	"github.com/cpnode/cpnode/ops"
 )
 
@@ -40,78 +40,45 @@ func (b *Broker) groupEntries(ctx context.Context, id string) ([]configEntry, it
 	return b.config.groupConfigEntries(config), v
 }
 
-func isStreamsKey(key string) bool { return strings.HasPrefix(key, "streams.") }
-
-// isWarmupKey reports whether a key prepares for warm-up tasks. Kafka describes these only where they are set.
-func isWarmupKey(key string) bool {
-	return key == ops.StreamsWarmupReplicas || key == ops.StreamsTaskOffsetInterval || key == ops.StreamsAcceptableRecoveryLag
+// groupRanges returns the defaults and bounds that the broker's configuration gives to group configs.
+func (c *Config) groupRanges() groupconfig.Ranges {
+	ranges := c.consumerGroups().Ranges()
+	maps.Copy(ranges, c.shareGroups().Ranges())
+	maps.Copy(ranges, c.streamsGroups().Ranges())
+	return ranges
 }
 
-func isShareKey(key string) bool { return strings.HasPrefix(key, "share.") }
-
-func isDeadLetterKey(key string) bool {
-	return key == ops.ShareDeadLetterTopic || key == ops.ShareDeadLetterCopy
-}
-
-func isBooleanGroupKey(key string) bool {
-	return key == ops.ShareRenew || key == ops.ShareDeadLetterCopy || key == ops.StreamsAssignorOffload
-}
-
-// groupKeyType returns the type of a key. fallback is that of most keys of its kind.
-func groupKeyType(key string, fallback kmsg.ConfigType) kmsg.ConfigType {
-	switch {
-	case isBooleanGroupKey(key):
-		return kmsg.ConfigTypeBoolean
-	case key == ops.StreamsAcceptableRecoveryLag:
-		return kmsg.ConfigTypeLong
-	case key == ops.StreamsRackAwareTags:
-		return kmsg.ConfigTypeList
-	}
-	return fallback
-}
-
-// groupNumbers are the node's defaults of the keys that are numbers. The node's own keys begin with "group.".
-func (c *Config) groupNumbers() map[string]int64 {
-	numbers := c.shareGroups().Default.Keys()
-	maps.Copy(numbers, c.streamsGroups().Defaults())
-	for key, value := range c.consumerGroups().Default.Keys() {
-		numbers[key] = value.Milliseconds()
-	}
-	return numbers
-}
-
+// groupConfigEntries describes all keys for a group with the given config, in order.
 func (c *Config) groupConfigEntries(config map[string]string) (entries []configEntry) {
-	builtIn := new(Config).groupNumbers()
-	for key, value := range c.groupNumbers() {
-		fallback := configSynonym{Name: "group." + key, Value: new(strconv.FormatInt(value, 10)), Source: kmsg.ConfigSourceDefaultConfig}
-		if value != builtIn[key] {
-			fallback.Source = kmsg.ConfigSourceStaticBrokerConfig
-		}
-		entries = append(entries, configEntry{Name: key, Value: fallback.Value, Source: fallback.Source,
-			ConfigType: groupKeyType(key, kmsg.ConfigTypeInt), ConfigSynonyms: []configSynonym{fallback}})
-	}
-	choices := group.ShareChoices()
-	maps.Copy(choices, group.StreamsChoices())
-	choices[ops.ShareDeadLetterTopic] = ""
-	choices[ops.ShareDeadLetterCopy] = "false"
-	for key, value := range choices {
-		entries = append(entries, configEntry{
-			Name: key, Value: &value, Source: kmsg.ConfigSourceDefaultConfig, ConfigType: groupKeyType(key, kmsg.ConfigTypeString),
-		})
-	}
-	for i := range entries {
-		e := &entries[i]
-		if value, set := config[e.Name]; set {
+	ranges := c.groupRanges()
+	for _, key := range groupconfig.All() {
+		e := defaultGroupEntry(key, ranges)
+		value, isSet := config[key.Name]
+		if isSet {
 			e.Value = &value
 			e.Source = kmsg.ConfigSourceGroupConfig
 			e.ConfigSynonyms = slices.Insert(e.ConfigSynonyms, 0, configSynonym{Name: e.Name, Value: e.Value, Source: e.Source})
 		}
+		if isSet || !key.DescribedOnlyIfSet {
+			entries = append(entries, e)
+		}
 	}
-	entries = slices.DeleteFunc(entries, func(e configEntry) bool {
-		return isWarmupKey(e.Name) && e.Source != kmsg.ConfigSourceGroupConfig
-	})
-	slices.SortFunc(entries, func(x, y configEntry) int { return cmp.Compare(x.Name, y.Name) })
 	return entries
+}
+
+// defaultGroupEntry describes a key for a group that does not set it.
+func defaultGroupEntry(key *groupconfig.Key, ranges groupconfig.Ranges) configEntry {
+	e := configEntry{Name: key.Name, Value: new(key.Default), Source: kmsg.ConfigSourceDefaultConfig}
+	e.ConfigType, _ = kmsg.ParseConfigType(string(key.Kind)) // the kinds have Kafka's names
+	if !key.IsNumber() {
+		return e
+	}
+	if own := ranges.Of(key).Default; own != key.Range.Default {
+		e.Value = new(strconv.FormatInt(own, 10))
+		e.Source = kmsg.ConfigSourceStaticBrokerConfig
+	}
+	e.ConfigSynonyms = []configSynonym{{Name: key.BrokerKey(""), Value: e.Value, Source: e.Source}}
+	return e
 }
 
 // CheckGroupConfig returns why a broker rejects the group config that results from adding set to current, or nil.
@@ -119,26 +86,8 @@ func (c *Config) CheckGroupConfig(current, set map[string]string) error {
 	config := map[string]string{}
 	maps.Copy(config, current)
 	maps.Copy(config, set)
-	consumer := map[string]string{}
-	share := map[string]string{}
-	streams := map[string]string{}
-	for key, value := range config {
-		switch {
-		case isDeadLetterKey(key):
-			if err := ops.CheckGroupConfig(key, value); err != nil {
-				return err
-			}
-		case isStreamsKey(key):
-			streams[key] = value
-		case isShareKey(key):
-			share[key] = value
-		default:
-			consumer[key] = value
-		}
-	}
 	// Only a new name must have the prefix, so that a change of the prefix does not block a group's other keys.
-	return cmp.Or(c.consumerGroups().Check(consumer), c.shareGroups().Check(share), c.streamsGroups().Check(streams),
-		c.checkDeadLetterPrefix(set[ops.ShareDeadLetterTopic]))
+	return cmp.Or(c.groupRanges().Check(config), c.checkDeadLetterPrefix(groupconfig.DeadLetterTopic.Text(set)))
 }
 
 func (b *Broker) changeGroupConfig(ctx context.Context, c *call, change *configChange, validateOnly bool) itemStatus {
@@ -150,7 +99,7 @@ func (b *Broker) changeGroupConfig(ctx context.Context, c *call, change *configC
 	for _, op := range change.ops {
 		switch op.Op {
 		case kmsg.IncrementalAlterConfigOpSet:
-			request.Config[op.Name] = canonicalValue(op.Name, *op.Value)
+			request.Config[op.Name] = groupconfig.Canonical(op.Name, *op.Value)
 		case kmsg.IncrementalAlterConfigOpAppend, kmsg.IncrementalAlterConfigOpSubtract:
 			return errorStatus(kerr.InvalidConfig, op.Name+": APPEND and SUBTRACT do not apply to group configs; set the whole value")
 		}
@@ -175,21 +124,6 @@ func (b *Broker) changeGroupConfig(ctx context.Context, c *call, change *configC
 	}
 	c.audit(v.code, ops.ResourceGroup, change.name, "group %q, config %v, unset %v", change.name, request.Config, request.Unset)
 	return v
-}
-
-// canonicalValue drops what Kafka ignores in a value: spaces around it, the form of a number and the case of a boolean.
-func canonicalValue(key, value string) string {
-	value = strings.TrimSpace(value)
-	if key == ops.ShareDeadLetterTopic || key == ops.StreamsRackAwareTags { // a name may look like a number
-		return value
-	}
-	if n, err := strconv.ParseInt(value, 10, 64); err == nil {
-		return strconv.FormatInt(n, 10)
-	}
-	if isBooleanGroupKey(key) {
-		return strings.ToLower(value)
-	}
-	return value
 }
 
 // configuredGroups are the ids of the groups that have a config.

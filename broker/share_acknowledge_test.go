@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/cpnode/cpnode/internal/base/wake"
+	"github.com/cpnode/cpnode/internal/kafka/groupconfig"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode"
 	"github.com/cpnode/cpnode/test/framework/simtime"
@@ -112,11 +113,11 @@ func TestLocksEndWithTheSession(t *testing.T) {
 
 func TestLocksExpireUnlessTheyAreRenewed(t *testing.T) {
 	simtime.Run(t, func(t *testing.T) {
-		b, q := startQueue(t, 1, ops.ShareLockDuration, "2000")
+		b, q := startQueue(t, 1, groupconfig.ShareLockDuration.Name, "2000")
 		slow, other := q.worker(b.addr), q.worker(b.addr)
 		slow.fill(2)
 		require.Equal(t, "0-1 x1", slow.fetch(1))
-		q.configure(ops.ShareLockDuration, "60000")
+		q.configure(groupconfig.ShareLockDuration.Name, "60000")
 		require.Empty(t, other.poll()) // a new session reads the settings
 		before := b.node.Status().AppliedIndex
 		require.NoError(t, slow.ack(1, 1, ackRenew))
@@ -125,7 +126,7 @@ func TestLocksExpireUnlessTheyAreRenewed(t *testing.T) {
 		require.Equal(t, "0-0 x2", other.fetch(10))
 		require.Equal(t, "0, 0-0 x1", q.stored())
 		require.Equal(t, kerr.InvalidRecordState, slow.ack(0, 0, ackAccept))
-		q.configure(ops.ShareRenew, "false")
+		q.configure(groupconfig.ShareRenew.Name, "false")
 		until(t, "renewing is off", func() bool { return errors.Is(slow.ack(1, 1, ackRenew), kerr.InvalidRecordState) })
 		require.NoError(t, slow.ack(1, 1, ackAccept))
 	})

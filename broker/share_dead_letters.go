@@ -13,6 +13,7 @@ import (
 	"github.com/cpnode/cpnode/broker/internal/schemacheck"
 	"github.com/cpnode/cpnode/broker/internal/traffic"
 	"github.com/cpnode/cpnode/broker/internal/write"
+	"github.com/cpnode/cpnode/internal/kafka/groupconfig"
 	"github.com/cpnode/cpnode/internal/kafka/recordbatch"
 	"github.com/cpnode/cpnode/internal/kafka/schemaid"
 	"github.com/cpnode/cpnode/internal/kafka/topicconfig"
@@ -32,7 +33,7 @@ func (c *Config) checkDeadLetterPrefix(name string) error {
 		return nil
 	}
 	return fmt.Errorf("%s: %.100q must begin with %q (errors.deadletterqueue.topic.name.prefix)",
-		ops.ShareDeadLetterTopic, name, c.DeadLetterPrefix)
+		groupconfig.DeadLetterTopic.Name, name, c.DeadLetterPrefix)
 }
 
 // findDeadLetterTopic returns a topic that takes dead letters now, or else an error that tells an operator what to do.

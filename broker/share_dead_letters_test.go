@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/internal/kafka/groupconfig"
 	"github.com/cpnode/cpnode/internal/kafka/recordbatch/batchtest"
 	"github.com/cpnode/cpnode/internal/kafka/topicconfig"
 	"github.com/cpnode/cpnode/objectstore"
@@ -29,8 +30,8 @@ import (
 const deadTopic = "dlq.jobs"
 
 var (
-	withLetters = []string{ops.ShareDeadLetterTopic, deadTopic}
-	withCopies  = []string{ops.ShareDeadLetterTopic, deadTopic, ops.ShareDeadLetterCopy, "true"}
+	withLetters = []string{groupconfig.DeadLetterTopic.Name, deadTopic}
+	withCopies  = []string{groupconfig.DeadLetterTopic.Name, deadTopic, groupconfig.DeadLetterCopy.Name, "true"}
 )
 
 // deadQueue is a queue with one worker, and the metrics of its broker.
@@ -145,7 +146,8 @@ func (l line) setForGroup(key, value string) error {
 
 func TestRecordsThatAreGivenUpGetDeadLetters(t *testing.T) {
 	simtime.Run(t, func(t *testing.T) {
-		q := startDeadQueue(t, append([]string{ops.ShareDeliveryLimit, "2", ops.ShareLockDuration, "500"}, withLetters...))
+		q := startDeadQueue(t, append([]string{groupconfig.ShareDeliveryLimit.Name, "2", groupconfig.ShareLockDuration.Name,
+			"500"}, withLetters...))
 		q.addDeadTopic(2)
 		q.fill(5)
 		require.Equal(t, "0-4 x1", q.fetch(5))
@@ -243,7 +245,7 @@ func TestManyCopiesTakeSeveralBatches(t *testing.T) {
 
 func TestRecordsWaitUntilTheirTopicTakesDeadLetters(t *testing.T) {
 	simtime.Run(t, func(t *testing.T) {
-		q := startDeadQueue(t, append([]string{ops.ShareMaxLocks, "3"}, withLetters...))
+		q := startDeadQueue(t, append([]string{groupconfig.ShareMaxLocks.Name, "3"}, withLetters...))
 		q.fill(9)
 		q.rejectAll(1)
 		q.awaitFailures()
@@ -284,7 +286,7 @@ func TestDeadLettersOfADeletedTopicWaitOrAreDropped(t *testing.T) {
 		require.NoError(t, q.ack(1, 1, ackReject))
 		q.awaitFailures()
 		require.Equal(t, "1, 1-1 x1", q.stored())
-		q.configure(ops.ShareDeadLetterTopic, "")
+		q.configure(groupconfig.DeadLetterTopic.Name, "")
 		q.awaitStored("2")
 		require.Equal(t, 1, q.metric("records_total", "dead_lettered"))
 	})
@@ -309,7 +311,7 @@ func TestDeadLettersGoOnlyToTopicsWithThePrefix(t *testing.T) {
 		q.rejectAll(1)
 		q.awaitFailures()
 		require.Empty(t, q.contents())
-		require.NoError(t, q.setForGroup(ops.ShareRenew, "false"), "the group's other keys can be changed")
+		require.NoError(t, q.setForGroup(groupconfig.ShareRenew.Name, "false"), "the group's other keys can be changed")
 	})
 }
 
@@ -446,7 +448,8 @@ func TestNextHolderResumesDeadLetters(t *testing.T) {
 		nodes := startNodes(t, 1)
 		nodes.addTopic(t, "t0", 1)
 		first := nodes.startBroker(t, "a")
-		q := newQueue(t, nodes.leader().Embedded, first.Broker, "t0", append([]string{ops.ShareDeliveryLimit, "2"}, withCopies...)...)
+		q := newQueue(t, nodes.leader().Embedded, first.Broker, "t0", append([]string{groupconfig.ShareDeliveryLimit.Name, "2"},
+			withCopies...)...)
 		before := q.worker(first.addr)
 		before.fill(3)
 		require.Equal(t, "0-2 x1", before.fetch(3))
@@ -480,7 +483,7 @@ func TestLeavingBrokerWaitsOnlyForDeadLettersThatAdvance(t *testing.T) {
 		require.Equal(t, "1, 1-1 x1", q.stored())
 
 		q.broker.holder.Resume()
-		require.NoError(t, q.setForGroup(ops.ShareDeadLetterTopic, "dlq.missing"))
+		require.NoError(t, q.setForGroup(groupconfig.DeadLetterTopic.Name, "dlq.missing"))
 		require.Equal(t, "1-1 x2", q.fetch(2))
 		require.NoError(t, q.ack(1, 1, ackReject))
 		until(t, "the broker may leave", q.broker.PrepareWithdraw)
@@ -556,8 +559,8 @@ func TestDeadLettersNeedNoPermissionOnTheirTopic(t *testing.T) {
 		require.NoError(t, admin.errorOf(&kmsg.AlterUserSCRAMCredentialsRequest{Upsertions: users}))
 		w := q.worker(g.addr)
 		w.line = dialAs(t, g.addr, "bob")
-		require.Equal(t, kerr.GroupAuthorizationFailed, w.setForGroup(ops.ShareDeadLetterTopic, deadTopic))
-		require.NoError(t, dialAs(t, g.addr, "ada").setForGroup(ops.ShareDeadLetterTopic, deadTopic))
+		require.Equal(t, kerr.GroupAuthorizationFailed, w.setForGroup(groupconfig.DeadLetterTopic.Name, deadTopic))
+		require.NoError(t, dialAs(t, g.addr, "ada").setForGroup(groupconfig.DeadLetterTopic.Name, deadTopic))
 		w.rejectAll(1)
 		q.awaitStored("1")
 		require.Equal(t, []string{"0 - -"}, dialAs(t, g.addr, "eve").contents())
@@ -567,22 +570,22 @@ func TestDeadLettersNeedNoPermissionOnTheirTopic(t *testing.T) {
 func TestDeadLetterConfigs(t *testing.T) {
 	simtime.Run(t, func(t *testing.T) {
 		l := dialLine(t, startCounted(t).addr)
-		require.Equal(t, " DEFAULT_CONFIG", l.configs(kmsg.ConfigResourceTypeGroupConfig, "q")[ops.ShareDeadLetterTopic])
+		require.Equal(t, " DEFAULT_CONFIG", l.configs(kmsg.ConfigResourceTypeGroupConfig, "q")[groupconfig.DeadLetterTopic.Name])
 		for _, name := range []string{"jobs", "__dlq.jobs", "dlq.no/name", "dlq." + strings.Repeat("n", 250)} {
-			require.Equal(t, kerr.InvalidConfig, l.setForGroup(ops.ShareDeadLetterTopic, name), name)
+			require.Equal(t, kerr.InvalidConfig, l.setForGroup(groupconfig.DeadLetterTopic.Name, name), name)
 		}
-		require.Equal(t, kerr.InvalidConfig, l.setForGroup(ops.ShareDeadLetterCopy, "yes"))
+		require.Equal(t, kerr.InvalidConfig, l.setForGroup(groupconfig.DeadLetterCopy.Name, "yes"))
 		require.Equal(t, kerr.InvalidConfig, l.setForGroup(topicconfig.DeadLetterEnable.Name, "true"))
-		require.NoError(t, l.setForGroup(ops.ShareDeadLetterTopic, ""))
-		require.NoError(t, l.setForGroup(ops.ShareDeadLetterTopic, " dlq.absent "))
-		require.NoError(t, l.setForGroup(ops.ShareDeadLetterCopy, "TRUE"))
+		require.NoError(t, l.setForGroup(groupconfig.DeadLetterTopic.Name, ""))
+		require.NoError(t, l.setForGroup(groupconfig.DeadLetterTopic.Name, " dlq.absent "))
+		require.NoError(t, l.setForGroup(groupconfig.DeadLetterCopy.Name, "TRUE"))
 		configs := l.configs(kmsg.ConfigResourceTypeGroupConfig, "q")
-		require.Equal(t, "dlq.absent GROUP_CONFIG", configs[ops.ShareDeadLetterTopic])
-		require.Equal(t, "true GROUP_CONFIG", configs[ops.ShareDeadLetterCopy])
+		require.Equal(t, "dlq.absent GROUP_CONFIG", configs[groupconfig.DeadLetterTopic.Name])
+		require.Equal(t, "true GROUP_CONFIG", configs[groupconfig.DeadLetterCopy.Name])
 
 		anyName := dialLine(t, startCounted(t, func(_ *raftnode.Config, c *Config) { c.DeadLetterPrefix = "" }).addr)
-		require.Equal(t, kerr.InvalidConfig, anyName.setForGroup(ops.ShareDeadLetterTopic, "_schemas"))
-		require.NoError(t, anyName.setForGroup(ops.ShareDeadLetterTopic, "007"))
-		require.Equal(t, "007 GROUP_CONFIG", anyName.configs(kmsg.ConfigResourceTypeGroupConfig, "q")[ops.ShareDeadLetterTopic])
+		require.Equal(t, kerr.InvalidConfig, anyName.setForGroup(groupconfig.DeadLetterTopic.Name, "_schemas"))
+		require.NoError(t, anyName.setForGroup(groupconfig.DeadLetterTopic.Name, "007"))
+		require.Equal(t, "007 GROUP_CONFIG", anyName.configs(kmsg.ConfigResourceTypeGroupConfig, "q")[groupconfig.DeadLetterTopic.Name])
 	})
 }

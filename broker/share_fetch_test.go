@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/internal/kafka/groupconfig"
 	"github.com/cpnode/cpnode/internal/kafka/recordbatch"
 	"github.com/cpnode/cpnode/internal/kafka/recordbatch/batchtest"
 	"github.com/cpnode/cpnode/ops"
@@ -108,7 +109,7 @@ func TestShareFetchRespectsByteLimits(t *testing.T) {
 
 func TestWindowBoundsTheRecordsInFlight(t *testing.T) {
 	simtime.Run(t, func(t *testing.T) {
-		b, q := startQueue(t, 1, ops.ShareMaxLocks, "10")
+		b, q := startQueue(t, 1, groupconfig.ShareMaxLocks.Name, "10")
 		w := q.worker(b.addr)
 		w.fill(6, 6, 6, 25_000)
 		require.Equal(t, "0-11 x1", w.fetch(100))
@@ -148,7 +149,7 @@ func TestFailingRecordsShareNoResponseWithOtherPartitions(t *testing.T) {
 				registry := prometheus.NewRegistry()
 				b := startCounted(t, func(_ *raftnode.Config, c *Config) { c.Registerer = registry })
 				b.addTopics(t, 1, partitions)
-				w := newQueue(t, b.embedded, b.Broker, "t0", ops.ShareDeliveryLimit, limit).worker(b.addr)
+				w := newQueue(t, b.embedded, b.Broker, "t0", groupconfig.ShareDeliveryLimit.Name, limit).worker(b.addr)
 				w.partitions = []int32{0, 1, 2}
 				w.fillOnce(w.partitions...)
 				lockAll := func() (most int) {
@@ -177,7 +178,7 @@ func TestFailingRecordsShareNoResponseWithOtherPartitions(t *testing.T) {
 
 func TestLastAttemptDoesNotWaitBehindABusyPartition(t *testing.T) {
 	simtime.Run(t, func(t *testing.T) {
-		b, q := startQueue(t, 2, ops.ShareDeliveryLimit, "2")
+		b, q := startQueue(t, 2, groupconfig.ShareDeliveryLimit.Name, "2")
 		w := q.worker(b.addr)
 		w.fillOnce(1, 1, 1)
 		w.partitions = []int32{1}
@@ -196,7 +197,7 @@ func TestPartitionStartsWhereTheGroupSays(t *testing.T) {
 	for reset, want := range map[string]string{"earliest": "0", "latest": "3", "by_duration:PT1H": "2", "by_duration:PT1S": "3"} {
 		t.Run(reset, func(t *testing.T) {
 			simtime.Run(t, func(t *testing.T) {
-				b, q := startQueue(t, 1, ops.ShareAutoOffsetReset, reset)
+				b, q := startQueue(t, 1, groupconfig.ShareAutoOffsetReset.Name, reset)
 				w := q.worker(b.addr)
 				for _, age := range []time.Duration{3 * time.Hour, 2 * time.Hour, time.Minute} {
 					require.Zero(t, w.produce("t0", batchAt([]int64{time.Now().Add(-age).UnixMilli()}, nil)).ErrorCode)
@@ -226,7 +227,7 @@ func TestShareStartFollowsTheLogStart(t *testing.T) {
 func TestShareGroupsAndTransactions(t *testing.T) {
 	simtime.Run(t, func(t *testing.T) {
 		b, p := startTransactor(t, secondProtocol)
-		q := newQueue(t, b.embedded, b.Broker, "t0", ops.ShareIsolationLevel, "read_committed")
+		q := newQueue(t, b.embedded, b.Broker, "t0", groupconfig.ShareIsolationLevel.Name, "read_committed")
 		w := q.worker(b.addr)
 		p.write(0)
 		p.write(0)
@@ -239,7 +240,7 @@ func TestShareGroupsAndTransactions(t *testing.T) {
 
 		p.write(0)
 		require.Empty(t, w.poll())
-		q.configure(ops.ShareIsolationLevel, "read_uncommitted")
+		q.configure(groupconfig.ShareIsolationLevel.Name, "read_uncommitted")
 		require.Equal(t, "4-4 x1", w.fetch(100))
 	})
 }
@@ -252,7 +253,8 @@ func TestChangedIsolationLevelAppliesToTheNextRecord(t *testing.T) {
 		require.Equal(t, "0-0 x1", w.fetch(100))
 		require.NoError(t, w.errorOf(&kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{{
 			ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: "q",
-			Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: ops.ShareIsolationLevel, Value: new("read_committed")}},
+			Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: groupconfig.ShareIsolationLevel.Name,
+				Value: new("read_committed")}},
 		}}}))
 		p.write(0)
 		p.finish(false)

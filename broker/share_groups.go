@@ -6,6 +6,7 @@ import (
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/broker/internal/deadletter"
 	"github.com/cpnode/cpnode/broker/internal/share"
+	"github.com/cpnode/cpnode/internal/kafka/groupconfig"
 	"github.com/cpnode/cpnode/ops"
 )
 
@@ -29,6 +30,8 @@ func (b *Broker) shareSettings(ctx context.Context, id string, options ...api.Op
 func (c *Config) shareSettings(config map[string]string) share.Settings {
 	return share.Settings{
 		ShareSettings: c.shareGroups().Settings(config),
-		DeadLetters:   deadletter.Settings{Topic: config[ops.ShareDeadLetterTopic], Copy: config[ops.ShareDeadLetterCopy] == "true"},
+		DeadLetters: deadletter.Settings{
+			Topic: groupconfig.DeadLetterTopic.Text(config), Copy: groupconfig.DeadLetterCopy.IsTrue(config),
+		},
 	}
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/cpnode/cpnode/api/console"
 	"github.com/cpnode/cpnode/broker/group"
 	"github.com/cpnode/cpnode/broker/internal/cluster"
+	"github.com/cpnode/cpnode/internal/kafka/groupconfig"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/test/framework/simtime"
 )
@@ -257,16 +258,16 @@ func TestShareGroupConfigs(t *testing.T) {
 				Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: key, Value: &value}},
 			}}})
 		}
-		require.NoError(t, set(ops.ShareRenew, " False"))
-		require.NoError(t, set(ops.ShareAutoOffsetReset, "earliest"))
-		require.Equal(t, kerr.InvalidConfig, set(ops.ShareDeliveryLimit, "11"))
+		require.NoError(t, set(groupconfig.ShareRenew.Name, " False"))
+		require.NoError(t, set(groupconfig.ShareAutoOffsetReset.Name, "earliest"))
+		require.Equal(t, kerr.InvalidConfig, set(groupconfig.ShareDeliveryLimit.Name, "11"))
 		settings, err := b.shareSettings(t.Context(), "g")
 		require.NoError(t, err)
 		require.Equal(t, []any{false, true, 5}, []any{settings.Renew, settings.AutoOffsetReset.Earliest, settings.DeliveryLimit})
 
 		entries, _ := b.groupEntries(t.Context(), "g")
 		require.Len(t, entries, 22)
-		require.Contains(t, consoleConfigs(entries), console.Config{Name: ops.ShareRenew, Value: "false", Source: "group"})
+		require.Contains(t, consoleConfigs(entries), console.Config{Name: groupconfig.ShareRenew.Name, Value: "false", Source: "group"})
 		request := &kmsg.ApiVersionsRequest{Version: 3, ClientSoftwareName: "a", ClientSoftwareVersion: "1"}
 		features := l.ask(request).(*kmsg.ApiVersionsResponse)
 		require.Contains(t, features.FinalizedFeatures,

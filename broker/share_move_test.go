@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/cpnode/cpnode/internal/kafka/groupconfig"
 	"github.com/cpnode/cpnode/internal/kafka/placement"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode"
@@ -40,7 +41,7 @@ func startQueueCluster(t *testing.T, partitions int32, drain time.Duration) *que
 		c.DrainTime = drain
 	})
 	b.addTopics(t, 1, partitions)
-	q := newQueue(t, b.embedded, b.Broker, "t0", ops.ShareLockDuration, "60000")
+	q := newQueue(t, b.embedded, b.Broker, "t0", groupconfig.ShareLockDuration.Name, "60000")
 	dialLine(t, b.addr).joinQueue("q", "m")
 	return &queueCluster{q, t, b, []string{b.addr}, []*prometheus.Registry{registry}}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/internal/kafka/groupconfig"
 	"github.com/cpnode/cpnode/internal/kafka/recordbatch/batchtest"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode"
@@ -50,7 +51,7 @@ func newQueue(t testing.TB, plane *api.Embedded, b *Broker, topic string, config
 		&ops.PutGroupRequest{GroupID: "q", GroupEpoch: q.groupEpoch, Sequence: 1, Type: ops.ShareGroupType})
 	require.NoError(t, err)
 	require.Equal(t, ops.None, put.Error)
-	q.configure(append([]string{ops.ShareAutoOffsetReset, "earliest"}, config...)...)
+	q.configure(append([]string{groupconfig.ShareAutoOffsetReset.Name, "earliest"}, config...)...)
 	for partition := range int32(info.Partitions) {
 		q.alter(ops.ShareCreate, partition, -1)
 	}

@@ -101,7 +101,7 @@ func sampleCommands() []Command {
 		&requestCommand[DeleteAclsRequest, *DeleteAclsResponse, *DeleteAclsRequest]{DeleteAclsRequest{[]ACL{{"GROUP", "g", "PREFIXED", "User:*", "10.0.0.1", "ALL", "DENY"}}}},
 		&requestCommand[SetAccessRequest, *SetAccessResponse, *SetAccessRequest]{SetAccessRequest{true}},
 		&requestCommand[AlterQuotaRequest, *AlterQuotaResponse, *AlterQuotaRequest]{AlterQuotaRequest{QuotaEntity{User: "a", DefaultClientID: true}, 1024, RemoveQuota, ""}},
-		&requestCommand[PutGroupConfigRequest, *PutGroupConfigResponse, *PutGroupConfigRequest]{PutGroupConfigRequest{"a", map[string]string{GroupSessionTimeout: "50000"}, []string{GroupHeartbeatInterval}}},
+		&requestCommand[PutGroupConfigRequest, *PutGroupConfigResponse, *PutGroupConfigRequest]{PutGroupConfigRequest{"a", map[string]string{"consumer.session.timeout.ms": "50000"}, []string{"consumer.heartbeat.interval.ms"}}},
 		&deleteOffsets{"a", 1, []LogRef{{idA, 2}, {idB, 0}}, 0, 0, 0},
 		&deleteGroup{DeleteGroup{"a", 1}, 95},
 		&dropOffsets{1_700_000_000_000, []expiredGroup{{"a", []store.LogKey{key}}, {"b", []store.LogKey{}}}},

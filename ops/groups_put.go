@@ -42,6 +42,9 @@ type GroupMember struct {
 // ConsumerGroupType is the type of a group whose partitions the coordinator assigns (KIP-848).
 const ConsumerGroupType = "consumer"
 
+// StreamsGroupType is the type of a group whose members are the threads of a Kafka Streams application, and hold its tasks (KIP-1071).
+const StreamsGroupType = "streams"
+
 // MaxMemberStates is how many members one entry writes or removes.
 const MaxMemberStates = 1000
 

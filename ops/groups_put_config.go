@@ -2,22 +2,9 @@ package ops
 
 import (
 	"maps"
-	"slices"
-	"strings"
 
+	"github.com/cpnode/cpnode/internal/kafka/groupconfig"
 	"github.com/cpnode/cpnode/store"
-)
-
-// The keys of a group's config.
-const (
-	GroupAssignmentInterval = "consumer.assignment.interval.ms"
-	GroupHeartbeatInterval  = "consumer.heartbeat.interval.ms"
-	GroupSessionTimeout     = "consumer.session.timeout.ms"
-)
-
-var groupConfigKeys = slices.Concat(
-	[]string{GroupAssignmentInterval, GroupHeartbeatInterval, GroupSessionTimeout},
-	shareConfigKeys, deadLetterConfigKeys, streamsConfigKeys,
 )
 
 // PutGroupConfigRequest sets and unsets keys of a group's config. The group need not exist. Coordinators keep the values
@@ -35,21 +22,17 @@ type PutGroupConfigResponse struct {
 
 // Validate rejects unknown keys and malformed values.
 func (r *PutGroupConfigRequest) Validate(Limits) error {
-	for _, key := range append(slices.Sorted(maps.Keys(r.Config)), r.Unset...) {
-		if !slices.Contains(groupConfigKeys, key) {
-			return invalid("config", "unknown key %.100q; the keys are %s", key, strings.Join(groupConfigKeys, ", "))
-		}
-		if value, set := r.Config[key]; set {
-			if err := CheckGroupConfig(key, value); err != nil {
-				return invalid("config", "%v", err)
-			}
-		}
+	if err := groupconfig.Validate(r.Config, r.Unset); err != nil {
+		return invalid("config", "%v", err)
 	}
 	if r.GroupID == "" {
 		return invalid("group_id", "must not be empty")
 	}
-	return atMost("unset", len(r.Unset), len(groupConfigKeys))
+	return atMost("unset", len(r.Unset), groupConfigKeys)
 }
+
+// groupConfigKeys is the number of keys that a group can have.
+var groupConfigKeys = len(groupconfig.Names())
 
 // Begin returns steps that log one entry, or none if nothing would change.
 func (r *PutGroupConfigRequest) Begin(Settings) Steps { return stepsForRequest(r) }

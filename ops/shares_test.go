@@ -5,7 +5,6 @@ import (
 	"math"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -104,21 +103,6 @@ func TestShareRowsGoOnlyWithTheirTopicOrGroup(t *testing.T) {
 func TestShareClientIDsAreBounded(t *testing.T) {
 	require.Equal(t, "a\uFFFD", ops.ShareClientID("a\xff"))
 	require.Equal(t, "a"+strings.Repeat("é", 127), ops.ShareClientID("a"+strings.Repeat("é", 200)))
-}
-
-func TestOffsetResets(t *testing.T) {
-	for text, want := range map[string]time.Duration{"P2D": 48 * time.Hour, "pt1h30m": 90 * time.Minute, "PT0,5S": time.Second / 2} {
-		got, err := ops.ParseOffsetReset("by_duration:" + text)
-		require.NoError(t, err, text)
-		require.Equal(t, ops.OffsetReset{ByDuration: true, Duration: want}, got)
-	}
-	longest, err := ops.ParseOffsetReset("by_duration:P99999999999999999999D")
-	require.NoError(t, err)
-	require.Greater(t, longest.Duration, 200*365*24*time.Hour)
-	for _, text := range []string{"", "none", "PT1H", "by_duration:", "by_duration:P", "by_duration:P1DT", "by_duration:PT-1H"} {
-		_, err := ops.ParseOffsetReset(text)
-		require.Error(t, err, text)
-	}
 }
 
 func TestPinKeepsOtherBrokersOutWhileItsHolderIsInService(t *testing.T) {

@@ -1,25 +1,16 @@
 package ops
 
 import (
-	"strings"
-
+	"github.com/cpnode/cpnode/internal/kafka/topicname"
 	"github.com/cpnode/cpnode/store"
 )
 
-const maxTopicName = 249
-
-// isLegalTopicName reports whether name satisfies Kafka's rule for topic names.
-func isLegalTopicName(name string) bool {
-	const letters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
-	return name != "" && name != "." && name != ".." && len(name) <= maxTopicName && strings.Trim(name, letters) == ""
-}
-
 // CheckTopicName returns an INVALID_REQUEST error if name is not a legal topic name, and otherwise nil.
 func CheckTopicName(name string) *Error {
-	if isLegalTopicName(name) {
+	if topicname.IsLegal(name) {
 		return nil
 	}
-	return Errorf(InvalidRequest, "the name must be 1 to %d letters, digits, '.', '_' and '-', and not . or ..", maxTopicName)
+	return Errorf(InvalidRequest, "the name must be 1 to %d letters, digits, '.', '_' and '-', and not . or ..", topicname.MaxLength)
 }
 
 // checkNewTopic returns the reason why a topic with this id cannot be created or restored under name, or nil if it can.
@@ -27,7 +18,7 @@ func checkNewTopic(tx *store.ReadTx, id store.TopicID, name string) (rejection *
 	switch {
 	case id.IsZero():
 		return Errorf(InvalidRequest, "the zero UUID is not a valid topic id"), nil
-	case !isLegalTopicName(name):
+	case !topicname.IsLegal(name):
 		return CheckTopicName(name), nil
 	}
 	other, taken, err := tx.TopicByName(name)

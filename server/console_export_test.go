@@ -12,6 +12,7 @@ import (
 
 	"github.com/cpnode/cpnode/access"
 	"github.com/cpnode/cpnode/api/console"
+	"github.com/cpnode/cpnode/internal/kafka/groupconfig"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/test/framework/testbed"
 )
@@ -72,7 +73,7 @@ func TestExportsResendsAndTheirDenialsAreAudited(t *testing.T) {
 		guest.read("export", search, http.StatusForbidden)
 		owner.do("resend", record, "The record was resent to partition 0 of jobs, at offset 1")
 		require.Equal(t, 2, readAs[console.Export](owner, "export", search).Records)
-		owner.do("alter-group", fields{"group_id": "workers", "config": fields{ops.ShareDeliveryLimit: "3"}}, "The config")
+		owner.do("alter-group", fields{"group_id": "workers", "config": fields{groupconfig.ShareDeliveryLimit.Name: "3"}}, "The config")
 		owner.do("create-acls",
 			fields{"principal": "guest", "permission": "ALLOW", "operations": []string{"READ"}, "resource_type": "GROUP", "resource": "g"},
 			"Created 1 ACL")
@@ -103,7 +104,8 @@ func TestFailedRecordsOfHiddenTopicsAreNotCounted(t *testing.T) {
 		send(t, client, "jobs", "1")
 		send(t, client, "secret", "2", "3")
 		_, err = s.Plane().PutGroupConfig(t.Context(), &ops.PutGroupConfigRequest{
-			GroupID: "workers", Config: map[string]string{ops.ShareAutoOffsetReset: "earliest", ops.ShareDeadLetterTopic: "dlq.none"},
+			GroupID: "workers", Config: map[string]string{groupconfig.ShareAutoOffsetReset.Name: "earliest",
+				groupconfig.DeadLetterTopic.Name: "dlq.none"},
 		})
 		require.NoError(t, err)
 		worker := kafkaClient(t, s, kgo.ShareGroup("workers"), kgo.ConsumeTopics("jobs", "secret"))

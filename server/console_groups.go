@@ -3,7 +3,6 @@ package server
 import (
 	"github.com/cpnode/cpnode/api/console"
 	"github.com/cpnode/cpnode/internal/kafka/groupconfig"
-	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 )
 
@@ -14,7 +13,7 @@ const maxDeadLetterPartitions = 10_000
 func (s *Server) deadLettersOf(id string, members int) (status *console.DeadLetters, _ error) {
 	err := s.readState(func(tx *store.ReadTx) error {
 		config, err := tx.GroupConfig(id)
-		topic := config[ops.ShareDeadLetterTopic]
+		topic := config[groupconfig.DeadLetterTopic.Name]
 		if err != nil || topic == "" {
 			return err
 		}
@@ -66,7 +65,7 @@ func countWaitingRecords(tx *store.ReadTx, id string) (map[string]int64, error) 
 
 // deadLetterTopicProblem explains why a broker with this node's configuration cannot write to a dead-letter topic, or is empty.
 func (s *Server) deadLetterTopicProblem(tx *store.ReadTx, name string) (string, error) {
-	if rejection := s.config.Kafka.CheckGroupConfig(nil, map[string]string{ops.ShareDeadLetterTopic: name}); rejection != nil {
+	if rejection := s.config.Kafka.CheckGroupConfig(nil, map[string]string{groupconfig.DeadLetterTopic.Name: name}); rejection != nil {
 		return rejection.Error(), nil //nolint:nilerr // the rejection is the result
 	}
 	id, exists, err := tx.TopicByName(name)

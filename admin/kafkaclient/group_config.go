@@ -60,10 +60,10 @@ func (c *Client) describeGroupConfig(ctx context.Context, id string) ([]GroupSet
 	has := func(key string) bool {
 		return slices.ContainsFunc(settings, func(s GroupSetting) bool { return s.Name == key })
 	}
-	servesStreams := has(groupconfig.StreamsSessionTimeout)
-	for key, value := range groupconfig.UndescribedDefaults {
-		if servesStreams && !has(key) {
-			settings = append(settings, GroupSetting{key, value, SourceDefault})
+	servesStreams := has(groupconfig.StreamsTiming.SessionTimeout.Name)
+	for _, key := range groupconfig.All() {
+		if servesStreams && key.DescribedOnlyIfSet && !has(key.Name) {
+			settings = append(settings, GroupSetting{Name: key.Name, Value: key.Default, Source: SourceDefault})
 		}
 	}
 	slices.SortFunc(settings, func(a, b GroupSetting) int { return strings.Compare(a.Name, b.Name) })
@@ -146,7 +146,7 @@ func (c *Client) PlanGroupConfig(ctx context.Context, id string, set map[string]
 
 // checkDeadLetterChange sets the plan's Loss or Warnings if the plan changes the dead-letter topic.
 func (c *Client) checkDeadLetterChange(ctx context.Context, plan *GroupConfigChange) {
-	i := slices.IndexFunc(plan.Keys, func(k KeyChange) bool { return k.Name == groupconfig.DeadLetterTopic })
+	i := slices.IndexFunc(plan.Keys, func(k KeyChange) bool { return k.Name == groupconfig.DeadLetterTopic.Name })
 	if i < 0 {
 		return
 	}

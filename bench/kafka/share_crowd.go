@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/internal/kafka/groupconfig"
 	"github.com/cpnode/cpnode/server/localcluster"
 )
 
@@ -37,7 +37,7 @@ func (p *peer) jobs(ctx context.Context, partitions int, records int64) (*stream
 
 // startAtEarliest lets a new share group read a backlog.
 func (p *peer) startAtEarliest(ctx context.Context, group string) error {
-	p.run.setting("`" + ops.ShareAutoOffsetReset + "=earliest`")
+	p.run.setting("`" + groupconfig.ShareAutoOffsetReset.Name + "=earliest`")
 	c, err := p.client(anyZone)
 	if err != nil {
 		return err
@@ -45,7 +45,7 @@ func (p *peer) startAtEarliest(ctx context.Context, group string) error {
 	defer c.Close()
 	request := kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{{
 		ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: group,
-		Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: ops.ShareAutoOffsetReset, Value: new("earliest")}},
+		Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: groupconfig.ShareAutoOffsetReset.Name, Value: new("earliest")}},
 	}}}
 	response, err := request.RequestWith(ctx, c)
 	if err == nil {

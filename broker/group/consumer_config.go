@@ -2,14 +2,10 @@ package group
 
 import (
 	"cmp"
-	"fmt"
-	"maps"
-	"slices"
-	"strconv"
 	"time"
 
 	"github.com/cpnode/cpnode/internal/base/configerr"
-	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/internal/kafka/groupconfig"
 )
 
 // Timing holds the timeouts and intervals that a consumer-protocol group can override in its group config.
@@ -22,13 +18,37 @@ type Timing struct {
 	AssignmentInterval time.Duration
 }
 
-// Keys maps each group config key to the field that the key sets.
-func (t *Timing) Keys() map[string]*time.Duration {
-	return map[string]*time.Duration{
-		ops.GroupSessionTimeout:     &t.SessionTimeout,
-		ops.GroupHeartbeatInterval:  &t.HeartbeatInterval,
-		ops.GroupAssignmentInterval: &t.AssignmentInterval,
+// timingOf returns the timing of a group with the given config. A heartbeat interval that is not shorter than the session timeout is
+// reduced to a third of the timeout, so that a member can send several heartbeats within its session.
+func timingOf(keys groupconfig.Timing, ranges groupconfig.Ranges, config map[string]string) Timing {
+	t := Timing{
+		SessionTimeout:     ranges.Duration(keys.SessionTimeout, config),
+		HeartbeatInterval:  ranges.Duration(keys.HeartbeatInterval, config),
+		AssignmentInterval: ranges.Duration(keys.AssignmentInterval, config),
 	}
+	if t.HeartbeatInterval >= t.SessionTimeout {
+		t.HeartbeatInterval = max(t.SessionTimeout/3, time.Millisecond)
+	}
+	return t
+}
+
+// builtInDurations returns the default and the bounds that the table gives a key in milliseconds.
+func builtInDurations(key *groupconfig.Key) (defaultValue, low, high time.Duration) {
+	r := key.Range
+	return time.Duration(r.Default) * time.Millisecond, time.Duration(r.Min) * time.Millisecond, time.Duration(r.Max) * time.Millisecond
+}
+
+// builtInCounts is builtInDurations for any other number.
+func builtInCounts(key *groupconfig.Key) (defaultValue, low, high int) {
+	return int(key.Range.Default), int(key.Range.Min), int(key.Range.Max)
+}
+
+func durationRange(defaultValue, low, high time.Duration) groupconfig.Range {
+	return groupconfig.Range{Default: defaultValue.Milliseconds(), Min: low.Milliseconds(), Max: high.Milliseconds()}
+}
+
+func countRange(defaultValue, low, high int) groupconfig.Range {
+	return groupconfig.Range{Default: int64(defaultValue), Min: int64(low), Max: int64(high)}
 }
 
 // ConsumerConfig configures groups that use the consumer protocol (KIP-848). The zero value means DefaultConsumerConfig.
@@ -40,13 +60,14 @@ type ConsumerConfig struct {
 }
 
 // DefaultConsumerConfig returns Kafka's defaults, plus a limit for MaxMembers.
-func DefaultConsumerConfig() ConsumerConfig {
-	return ConsumerConfig{
-		Default:    Timing{45 * time.Second, 5 * time.Second, time.Second},
-		Min:        Timing{45 * time.Second, 5 * time.Second, 0},
-		Max:        Timing{60 * time.Second, 15 * time.Second, 15 * time.Second},
-		MaxMembers: 10_000,
-	}
+func DefaultConsumerConfig() ConsumerConfig { return defaultMembers(groupconfig.ConsumerTiming) }
+
+func defaultMembers(keys groupconfig.Timing) ConsumerConfig {
+	c := ConsumerConfig{MaxMembers: 10_000}
+	c.Default.SessionTimeout, c.Min.SessionTimeout, c.Max.SessionTimeout = builtInDurations(keys.SessionTimeout)
+	c.Default.HeartbeatInterval, c.Min.HeartbeatInterval, c.Max.HeartbeatInterval = builtInDurations(keys.HeartbeatInterval)
+	c.Default.AssignmentInterval, c.Min.AssignmentInterval, c.Max.AssignmentInterval = builtInDurations(keys.AssignmentInterval)
+	return c
 }
 
 // Validate returns an error for the first invalid field.
@@ -67,50 +88,21 @@ func (c *ConsumerConfig) Validate() error {
 	)
 }
 
-// timing returns the timing of a group with the given config. Values are clamped, because the config may have been set under different
-// bounds.
+// Ranges returns the defaults and bounds that c gives to group configs.
+func (c *ConsumerConfig) Ranges() groupconfig.Ranges { return c.rangesOf(groupconfig.ConsumerTiming) }
+
+func (c *ConsumerConfig) rangesOf(keys groupconfig.Timing) groupconfig.Ranges {
+	return groupconfig.Ranges{
+		keys.SessionTimeout:     durationRange(c.Default.SessionTimeout, c.Min.SessionTimeout, c.Max.SessionTimeout),
+		keys.HeartbeatInterval:  durationRange(c.Default.HeartbeatInterval, c.Min.HeartbeatInterval, c.Max.HeartbeatInterval),
+		keys.AssignmentInterval: durationRange(c.Default.AssignmentInterval, c.Min.AssignmentInterval, c.Max.AssignmentInterval),
+	}
+}
+
+// timing returns the timing of a group with the given config.
 func (c *ConsumerConfig) timing(config map[string]string) Timing {
 	if len(config) == 0 {
 		return c.Default
 	}
-	t := c.Default
-	for key, to := range t.Keys() {
-		if ms, err := strconv.ParseInt(config[key], 10, 32); err == nil {
-			*to = min(max(millis(int32(ms)), *c.Min.Keys()[key]), *c.Max.Keys()[key])
-		}
-	}
-	return t.consistent()
-}
-
-// consistent returns the timing, with the heartbeat interval reduced to a third of the session timeout if the interval is not shorter than
-// the timeout. A member can then send several heartbeats within its session.
-func (t *Timing) consistent() Timing {
-	if t.HeartbeatInterval >= t.SessionTimeout {
-		t.HeartbeatInterval = max(t.SessionTimeout/3, time.Millisecond)
-	}
-	return *t
-}
-
-// Check validates a group's config. The error message is meant for the administrator.
-func (c *ConsumerConfig) Check(config map[string]string) error {
-	t := c.Default
-	for _, key := range slices.Sorted(maps.Keys(config)) {
-		to := t.Keys()[key]
-		if to == nil {
-			return fmt.Errorf("unknown group config %.100q; the keys are %v, share.* for share groups, and streams.* for streams groups",
-				key, slices.Sorted(maps.Keys(t.Keys())))
-		}
-		low := c.Min.Keys()[key].Milliseconds()
-		high := c.Max.Keys()[key].Milliseconds()
-		ms, err := strconv.ParseInt(config[key], 10, 32)
-		if err != nil || ms < low || ms > high {
-			return fmt.Errorf("%s: %.100q must be %d to %d (group.consumer.min.%s and group.consumer.max.%[5]s)",
-				key, config[key], low, high, key[len("consumer."):])
-		}
-		*to = millis(int32(ms))
-	}
-	if t.HeartbeatInterval >= t.SessionTimeout {
-		return fmt.Errorf("%s must be less than %s", ops.GroupHeartbeatInterval, ops.GroupSessionTimeout)
-	}
-	return nil
+	return timingOf(groupconfig.ConsumerTiming, c.Ranges(), config)
 }

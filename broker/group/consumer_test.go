@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/cpnode/cpnode/internal/kafka/groupconfig"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 )
@@ -486,7 +487,8 @@ func testBadHeartbeats(t *testing.T, w *world) {
 func testGroupConfig(t *testing.T, w *world) {
 	set := func(heartbeat string) {
 		_, err := w.PutGroupConfig(t.Context(), &ops.PutGroupConfigRequest{
-			GroupID: w.id, Config: map[string]string{ops.GroupHeartbeatInterval: heartbeat, ops.GroupAssignmentInterval: "3000"},
+			GroupID: w.id, Config: map[string]string{groupconfig.ConsumerTiming.HeartbeatInterval.Name: heartbeat,
+				groupconfig.ConsumerTiming.AssignmentInterval.Name: "3000"},
 		})
 		require.NoError(t, err)
 	}
@@ -505,8 +507,6 @@ func testGroupConfig(t *testing.T, w *world) {
 		require.NoError(t, w.current().readConfigs())
 		return a.step() == nil && a.answer.HeartbeatIntervalMillis == 15_000
 	})
-	require.ErrorContains(t, w.config.Consumer.Check(map[string]string{ops.GroupSessionTimeout: "44999"}),
-		"must be 45000 to 60000 (group.consumer.min.session.timeout.ms")
 }
 
 func testConsumerAdmin(t *testing.T, w *world) {

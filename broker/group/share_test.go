@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/cpnode/cpnode/internal/kafka/groupconfig"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 )
@@ -289,7 +290,8 @@ func testShareOffsetsNeedAnEmptyGroup(t *testing.T, w *world) {
 }
 
 func testShareTiming(t *testing.T, w *world) {
-	config := map[string]string{ops.ShareHeartbeatInterval: "99000", ops.GroupHeartbeatInterval: "6000"}
+	config := map[string]string{groupconfig.ShareTiming.HeartbeatInterval.Name: "99000",
+		groupconfig.ConsumerTiming.HeartbeatInterval.Name: "6000"}
 	_, err := w.PutGroupConfig(t.Context(), &ops.PutGroupConfigRequest{GroupID: w.id, Config: config})
 	require.NoError(t, err)
 	a := w.sharer("a")
@@ -302,17 +304,12 @@ func TestShareSettings(t *testing.T) {
 	require.NoError(t, c.Validate())
 	require.Equal(t, ShareSettings{LockDuration: 30 * time.Second, DeliveryLimit: 5, MaxLocks: 2000, Renew: true}, c.Settings(nil))
 	config := map[string]string{
-		ops.ShareLockDuration: "1", ops.ShareDeliveryLimit: "3", ops.ShareMaxLocks: "99999", ops.ShareRenew: "false",
-		ops.ShareIsolationLevel: "read_committed", ops.ShareAutoOffsetReset: "by_duration:P1DT1.5S",
+		groupconfig.ShareLockDuration.Name: "1", groupconfig.ShareDeliveryLimit.Name: "3",
+		groupconfig.ShareMaxLocks.Name: "99999", groupconfig.ShareRenew.Name: "false",
+		groupconfig.ShareIsolationLevel.Name: "read_committed", groupconfig.ShareAutoOffsetReset.Name: "by_duration:P1DT1.5S",
 	}
-	reset := ops.OffsetReset{ByDuration: true, Duration: 24*time.Hour + 1500*time.Millisecond}
+	reset := groupconfig.OffsetReset{ByDuration: true, Duration: 24*time.Hour + 1500*time.Millisecond}
 	require.Equal(t, ShareSettings{15 * time.Second, 3, 4000, reset, true, false}, c.Settings(config), "within the bounds")
-	for key, problem := range map[string]string{
-		ops.ShareDeliveryLimit: "must be 2 to 10 (group.share.min.delivery.count.limit", ops.ShareRenew: "true or false",
-		ops.ShareAutoOffsetReset: "ISO 8601", ops.ShareIsolationLevel: "read_committed", "share.other": "unknown group config",
-	} {
-		require.ErrorContains(t, c.Check(map[string]string{key: "11"}), problem)
-	}
 	c.Max.MaxLocks = 99
 	require.ErrorContains(t, c.Validate(), "Max.MaxLocks")
 }

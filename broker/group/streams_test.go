@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/cpnode/cpnode/broker/group/internal/topology"
+	"github.com/cpnode/cpnode/internal/kafka/groupconfig"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 )
@@ -66,7 +67,7 @@ func testStreamsWaitForTheirTopics(t *testing.T, w *world) {
 
 func testStreamsInitialDelay(t *testing.T, w *world) {
 	w.topic("in", 4)
-	w.configureStreams(ops.StreamsInitialRebalanceDelay, "3000")
+	w.configureStreams(groupconfig.StreamsInitialRebalanceDelay.Name, "3000")
 	a := w.thread("a", "A")
 	b := w.thread("b", "B")
 	a.awaitStatuses(topology.AssignmentDelayed)
@@ -82,16 +83,16 @@ func testStreamsInitialDelay(t *testing.T, w *world) {
 
 func testInitialDelayFollowsTheConfig(t *testing.T, w *world) {
 	w.topic("in", 4)
-	w.configureStreams(ops.StreamsInitialRebalanceDelay, "3000")
+	w.configureStreams(groupconfig.StreamsInitialRebalanceDelay.Name, "3000")
 	a := w.thread("a", "A")
 	a.awaitStatuses(topology.AssignmentDelayed)
-	w.configureStreams(ops.StreamsInitialRebalanceDelay, "3600000")
+	w.configureStreams(groupconfig.StreamsInitialRebalanceDelay.Name, "3600000")
 	w.advance(10 * time.Second)
 	w.idle()
 	require.NoError(t, a.step())
 	require.Empty(t, a.active)
 
-	w.configureStreams(ops.StreamsInitialRebalanceDelay, "11000")
+	w.configureStreams(groupconfig.StreamsInitialRebalanceDelay.Name, "11000")
 	w.advance(time.Second)
 	w.eventually("the shorter delay has ended", func() bool {
 		require.NoError(t, w.current().readConfigs()) // the coordinator's own read may have brought back the longer one
@@ -99,7 +100,7 @@ func testInitialDelayFollowsTheConfig(t *testing.T, w *world) {
 		return a.step() == nil && len(a.active) == 4
 	})
 
-	w.configureStreams(ops.StreamsInitialRebalanceDelay, "3600000")
+	w.configureStreams(groupconfig.StreamsInitialRebalanceDelay.Name, "3600000")
 	w.settleTasks(4, 0, a, w.thread("b", "B"))
 	require.Len(t, a.active, 2, "a delay that has ended does not begin again")
 }
@@ -109,7 +110,7 @@ func testStoppedApplicationFollowsTheConfig(t *testing.T, w *world) {
 	a := w.thread("a", "A")
 	w.settleTasks(4, 0, a)
 	require.NoError(t, a.send(a.bare(leaveEpoch)))
-	w.configureStreams(ops.StreamsInitialRebalanceDelay, "30000")
+	w.configureStreams(groupconfig.StreamsInitialRebalanceDelay.Name, "30000")
 	b := w.thread("b", "A")
 	require.NoError(t, b.step())
 	w.idle()
@@ -123,7 +124,7 @@ func testStandbyIsPromotedInPlace(t *testing.T, w *world) {
 	a := w.thread("a", "A")
 	b := w.thread("b", "B")
 	w.settleTasks(4, 0, a, b)
-	w.configureStreams(ops.StreamsStandbyReplicas, "1")
+	w.configureStreams(groupconfig.StreamsStandbyReplicas.Name, "1")
 	w.settleTasks(4, 4, a, b)
 	require.NoError(t, a.send(a.bare(leaveEpoch)))
 	w.idle()
@@ -134,7 +135,7 @@ func testStandbyIsPromotedInPlace(t *testing.T, w *world) {
 
 func testProcessHoldsATaskOnce(_ *testing.T, w *world) {
 	w.topic("in", 6)
-	w.configureStreams(ops.StreamsStandbyReplicas, "2")
+	w.configureStreams(groupconfig.StreamsStandbyReplicas.Name, "2")
 	var members []*streamThread
 	for i, id := range []string{"A1", "A2", "B1", "B2", "C1", "A3", "D1"} {
 		members = append(members, w.thread(id, id[:1]))
@@ -144,7 +145,7 @@ func testProcessHoldsATaskOnce(_ *testing.T, w *world) {
 
 func testStreamsSurviveTheirCoordinator(t *testing.T, w *world) {
 	w.topic("in", 7)
-	w.configureStreams(ops.StreamsStandbyReplicas, "1")
+	w.configureStreams(groupconfig.StreamsStandbyReplicas.Name, "1")
 	members := []*streamThread{w.thread("a", "A"), w.thread("b", "A"), w.thread("c", "C"), w.thread("d", "D")}
 	w.settleTasks(7, 7, members...)
 	before := w.describeStreams()
@@ -211,7 +212,7 @@ func testStreamsCommitsAreFenced(t *testing.T, w *world) {
 
 func testStreamsLostResponses(t *testing.T, w *world) {
 	w.topic("in", 4)
-	w.configureStreams(ops.StreamsStandbyReplicas, "1")
+	w.configureStreams(groupconfig.StreamsStandbyReplicas.Name, "1")
 	a := w.thread("a", "A")
 	b := w.thread("b", "B")
 	w.settleTasks(4, 0, a)
@@ -227,7 +228,7 @@ func testStreamsLostResponses(t *testing.T, w *world) {
 
 func testStreamsEndpoints(t *testing.T, w *world) {
 	w.topic("in", 2)
-	w.configureStreams(ops.StreamsStandbyReplicas, "1")
+	w.configureStreams(groupconfig.StreamsStandbyReplicas.Name, "1")
 	a := w.thread("a", "A")
 	b := w.thread("b", "B")
 	b.endpoint = &kmsg.StreamsGroupHeartbeatRequestUserEndpoint{Host: "b", Port: 80}
@@ -331,7 +332,7 @@ func testStaticStreamThread(t *testing.T, w *world) {
 	require.NoError(t, next.send(next.bare(staticLeaveEpoch)))
 	wiped := w.thread("a3", "another process")
 	wiped.instance = new("i")
-	w.configureStreams(ops.StreamsStandbyReplicas, "1")
+	w.configureStreams(groupconfig.StreamsStandbyReplicas.Name, "1")
 	w.settleTasks(4, 4, wiped, b)
 }
 
@@ -363,7 +364,7 @@ func testBadStreamsHeartbeats(t *testing.T, w *world) {
 	r.Topology.Epoch = 0
 	require.NoError(t, stale.send(r))
 	require.Contains(t, stale.statuses(), topology.StaleTopology)
-	w.configureStreams(ops.StreamsRackAwareTags, "zone")
+	w.configureStreams(groupconfig.StreamsRackAwareTags.Name, "zone")
 	a.awaitStatuses(topology.MissingClientTags)
 }
 

@@ -6,6 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/cpnode/cpnode/broker/migrate/internal/admin"
+	"github.com/cpnode/cpnode/internal/kafka/groupconfig"
 	"github.com/cpnode/cpnode/ops"
 )
 
@@ -79,14 +80,16 @@ func TestSchemaValidationIsCopiedOnlyIfItCanWork(t *testing.T) {
 func TestGroupConfigsThatCannotBeCopiedAreListed(t *testing.T) {
 	type config = map[string]string
 	atSource := config{
-		ops.ShareIsolationLevel: "read_committed", ops.ShareRenew: "FALSE", ops.ShareDeliveryLimit: "3", ops.ShareMaxLocks: "500",
-		ops.ShareDeadLetterTopic: "dlq.jobs", ops.ShareAutoOffsetReset: "never", "share.future": "1",
+		groupconfig.ShareIsolationLevel.Name: "read_committed", groupconfig.ShareRenew.Name: "FALSE",
+		groupconfig.ShareDeliveryLimit.Name: "3", groupconfig.ShareMaxLocks.Name: "500",
+		groupconfig.DeadLetterTopic.Name: "dlq.jobs", groupconfig.ShareAutoOffsetReset.Name: "never", "share.future": "1",
 	}
 	copied := &groupConfigCopy{
 		GroupConfigs: &admin.GroupConfigs{Own: map[string]map[string]string{"workers": atSource}}, missing: map[string]map[string]string{},
 	}
-	copied.add("workers", config{ops.ShareDeliveryLimit: "4", ops.ShareMaxLocks: "500"})
-	require.Equal(t, config{ops.ShareIsolationLevel: "read_committed", ops.ShareRenew: "false", ops.ShareDeadLetterTopic: "dlq.jobs"},
+	copied.add("workers", config{groupconfig.ShareDeliveryLimit.Name: "4", groupconfig.ShareMaxLocks.Name: "500"})
+	require.Equal(t, config{groupconfig.ShareIsolationLevel.Name: "read_committed", groupconfig.ShareRenew.Name: "false",
+		groupconfig.DeadLetterTopic.Name: "dlq.jobs"},
 		copied.missing["workers"])
 	require.Equal(t, []string{
 		"share.auto.offset.reset=never: cpnode does not support this value",

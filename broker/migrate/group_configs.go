@@ -6,7 +6,6 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/cpnode/cpnode/admin/groupadmin"
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/broker/internal/migration/groupcopy"
 	"github.com/cpnode/cpnode/broker/migrate/internal/admin"
@@ -67,9 +66,9 @@ func (r *groupConfigCopy) add(id string, here map[string]string) {
 		own, isSetHere := here[key]
 		var reason string
 		switch {
-		case !slices.Contains(groupadmin.Keys, key):
+		case groupconfig.Find(key) == nil:
 			reason = "cpnode has no such key"
-		case ops.CheckGroupConfig(key, value) != nil:
+		case groupconfig.Validate(map[string]string{key: value}, nil) != nil:
 			reason = "cpnode does not support this value"
 		case isSetHere && own != value:
 			reason = fmt.Sprintf("the group keeps the value %q that it has in this cluster", own)
@@ -162,7 +161,7 @@ func (c *Controller) checkGroupConfigs(ctx context.Context, s *selection, config
 				rejected = append(rejected, fmt.Sprintf("group %s, %v", safetext.Name(g.GroupID), err))
 			}
 		}
-		if topic := g.Config[ops.ShareDeadLetterTopic]; topic != "" && !s.has(topic) {
+		if topic := g.Config[groupconfig.DeadLetterTopic.Name]; topic != "" && !s.has(topic) {
 			omitted = append(omitted, topic)
 		}
 	}

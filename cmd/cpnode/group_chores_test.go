@@ -2,7 +2,6 @@ package main
 
 import (
 	"path/filepath"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -13,8 +12,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/cpnode/cpnode/admin/groupadmin"
-	"github.com/cpnode/cpnode/broker/group"
 	"github.com/cpnode/cpnode/internal/kafka/groupconfig"
 )
 
@@ -50,11 +47,8 @@ func (g *guardedNode) testGroupConfigs(t *testing.T) {
 		{exitOK, "", alter + "--yes -o json --unset " + topic + g.admin, `"applied": true(?s).*"value": "dlq.none",\s+"new_value": null`},
 	})
 	all := typing(t, exitOK, "", "group config g-tuned --all"+g.admin)
-	for _, key := range groupadmin.Keys {
+	for _, key := range groupconfig.Names() {
 		require.Contains(t, all, key+" ")
-	}
-	for key, value := range groupconfig.UndescribedDefaults {
-		require.Equal(t, strconv.FormatInt(new(group.StreamsConfig).Defaults()[key], 10), value, key)
 	}
 	require.Contains(t, offered(t, "group alter g-tuned --config share.iso"), "share.isolation.level=")
 }

@@ -20,6 +20,7 @@ import (
 
 	"github.com/cpnode/cpnode/api/wire"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/replay"
+	"github.com/cpnode/cpnode/internal/kafka/groupconfig"
 	"github.com/cpnode/cpnode/internal/net/compression"
 	"github.com/cpnode/cpnode/internal/net/loopback"
 	"github.com/cpnode/cpnode/ops"
@@ -387,7 +388,8 @@ func proposeGroups(t *testing.T, nodes []embeddedNode) {
 				propose(t, nodes, &ops.DeleteOffsetsRequest{GroupID: id, GroupEpoch: epoch, Partitions: []ops.LogRef{ref}})
 			}
 		}
-		propose(t, nodes, &ops.PutGroupConfigRequest{GroupID: id, Config: map[string]string{ops.GroupSessionTimeout: "50000"}})
+		propose(t, nodes, &ops.PutGroupConfigRequest{GroupID: id,
+			Config: map[string]string{groupconfig.ConsumerTiming.SessionTimeout.Name: "50000"}})
 		propose(t, nodes, &ops.PutGroupRequest{GroupID: id, GroupEpoch: epoch, Sequence: 1,
 			MembersOnly: true, MemberStates: []ops.GroupMember{{MemberID: "m", State: ops.Bytes("row")}}})
 		propose(t, nodes,
@@ -420,7 +422,8 @@ func proposeShares(t *testing.T, nodes []embeddedNode) {
 	epoch := propose(t, nodes, claim).(*ops.ClaimGroupsResponse).Groups[0].GroupEpoch
 	group := ops.PutGroupRequest{GroupID: row.GroupID, GroupEpoch: epoch, Type: ops.ShareGroupType, ProtocolType: "share", Sequence: 1}
 	propose(t, nodes, &group)
-	propose(t, nodes, &ops.PutGroupConfigRequest{GroupID: row.GroupID, Config: map[string]string{ops.ShareAutoOffsetReset: "earliest"}})
+	propose(t, nodes, &ops.PutGroupConfigRequest{GroupID: row.GroupID,
+		Config: map[string]string{groupconfig.ShareAutoOffsetReset.Name: "earliest"}})
 	both := []ops.AlterSharePartition{{TopicID: row.TopicID, StartOffset: -1}, {TopicID: row.TopicID, Partition: 1}}
 	for _, action := range []string{ops.ShareCreate, ops.ShareReset, ops.ShareDelete} {
 		propose(t, nodes, &ops.AlterSharePartitionsRequest{GroupID: row.GroupID, GroupEpoch: epoch, Action: action, Partitions: both})

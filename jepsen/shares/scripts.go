@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/cpnode/cpnode/internal/kafka/groupconfig"
 	"github.com/cpnode/cpnode/jepsen/shares/verify"
-	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/test/framework/must"
 )
 
@@ -28,7 +28,7 @@ func (r *round) newScript(ctx context.Context) *script {
 	r.scripts++
 	s := &script{round: r, partition: r.createTopic(ctx, fmt.Sprint(r.name, "-script-", r.scripts), 1, nil)[0]}
 	s.client = r.connect(kgo.DefaultProduceTopic(s.partition.topic))
-	r.configureGroup(ctx, s.partition.topic, ops.ShareLockDuration, "60000")
+	r.configureGroup(ctx, s.partition.topic, groupconfig.ShareLockDuration.Name, "60000")
 	s.rewind(ctx)
 	return s
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/cpnode/cpnode/internal/kafka/groupconfig"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 	"github.com/cpnode/cpnode/test/framework/must"
@@ -60,7 +61,7 @@ func (r *round) deleteTopics(ctx context.Context) {
 }
 
 func (r *round) configureGroup(ctx context.Context, group string, keysAndValues ...string) {
-	config := map[string]string{ops.ShareAutoOffsetReset: "earliest", ops.ShareIsolationLevel: "read_committed"}
+	config := map[string]string{groupconfig.ShareAutoOffsetReset.Name: "earliest", groupconfig.ShareIsolationLevel.Name: "read_committed"}
 	for i := 0; i < len(keysAndValues); i += 2 {
 		config[keysAndValues[i]] = keysAndValues[i+1]
 	}

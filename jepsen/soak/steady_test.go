@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/cpnode/cpnode/internal/kafka/groupconfig"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/test/framework/must"
 )
@@ -88,7 +89,7 @@ func (c *cluster) consumeSteadily() {
 // shareSteadily rejects every fifth record, which goes to the dead-letter topic.
 func (c *cluster) shareSteadily() {
 	config := map[string]string{
-		ops.ShareDeadLetterTopic: "dlq.queue", ops.ShareDeadLetterCopy: "true", "share.heartbeat.interval.ms": "15000",
+		groupconfig.DeadLetterTopic.Name: "dlq.queue", groupconfig.DeadLetterCopy.Name: "true", "share.heartbeat.interval.ms": "15000",
 	}
 	must.Get(c.node.Plane().PutGroupConfig(c.ctx, &ops.PutGroupConfigRequest{GroupID: "queue", Config: config}))
 	client := c.connect("queue", kgo.ShareGroup("queue"), kgo.ConsumeTopics("uploads"))

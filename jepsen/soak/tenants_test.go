@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/cpnode/cpnode/internal/kafka/groupconfig"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/test/framework/must"
 )
@@ -100,7 +101,7 @@ func (t tenant) consume(ctx context.Context, options ...kgo.Opt) {
 }
 
 func (t tenant) share(ctx context.Context) {
-	config := map[string]string{ops.ShareAutoOffsetReset: "earliest"}
+	config := map[string]string{groupconfig.ShareAutoOffsetReset.Name: "earliest"}
 	must.Get(t.node.Plane().PutGroupConfig(ctx, &ops.PutGroupConfigRequest{GroupID: t.name, Config: config}))
 	client := t.connect(t.name+"-share", kgo.ShareGroup(t.name), kgo.ConsumeTopics(t.name), kgo.FetchMaxWait(2*time.Second))
 	defer client.Close()
@@ -159,7 +160,8 @@ func (t tenant) remove(ctx context.Context) {
 	switch t.kind {
 	case shareTenant:
 		must.Get(t.admin.DeleteGroup(ctx, t.name))
-		must.Get(t.node.Plane().PutGroupConfig(ctx, &ops.PutGroupConfigRequest{GroupID: t.name, Unset: []string{ops.ShareAutoOffsetReset}}))
+		must.Get(t.node.Plane().PutGroupConfig(ctx, &ops.PutGroupConfigRequest{GroupID: t.name,
+			Unset: []string{groupconfig.ShareAutoOffsetReset.Name}}))
 	case streamsTenant:
 		must.Get(t.admin.DeleteTopic(ctx, t.name+"-changelog"))
 	case tableTenant:

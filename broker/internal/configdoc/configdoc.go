@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/cpnode/cpnode/internal/kafka/groupconfig"
 	"github.com/cpnode/cpnode/internal/kafka/topicconfig"
 )
 
@@ -17,7 +18,7 @@ func Of(resource kmsg.ConfigResourceType, name string) string {
 	case kmsg.ConfigResourceTypeTopic:
 		return ofTopic(name)
 	case kmsg.ConfigResourceTypeGroupConfig:
-		return groupKeys[name]
+		return ofGroup(name)
 	default:
 		return ofBroker(name)
 	}
@@ -28,6 +29,13 @@ func ofTopic(name string) string {
 		return "It has no effect on records in object storage. It is validated and stored, so that tools find what they have set."
 	}
 	return cmp.Or(topicKeys[name], tableAndSchemaKeys[name])
+}
+
+func ofGroup(name string) string {
+	if key := groupconfig.Find(name); key != nil {
+		return key.Doc
+	}
+	return ""
 }
 
 func ofBroker(name string) string {
@@ -42,8 +50,8 @@ func ofBroker(name string) string {
 	// The keys that remain are the defaults and bounds of what a group may set, such as group.share.min.session.timeout.ms.
 	kind, rest, _ := strings.Cut(strings.TrimPrefix(name, "group."), ".")
 	for prefix, role := range map[string]string{"": "default", "min.": "lowest value", "max.": "highest value"} {
-		if suffix, has := strings.CutPrefix(rest, prefix); has && groupKeys[kind+"."+suffix] != "" {
-			return "The " + role + " of a group's " + kind + "." + suffix + ". " + groupKeys[kind+"."+suffix]
+		if suffix, has := strings.CutPrefix(rest, prefix); has && ofGroup(kind+"."+suffix) != "" {
+			return "The " + role + " of a group's " + kind + "." + suffix + ". " + ofGroup(kind+"."+suffix)
 		}
 	}
 	return ""

@@ -45,36 +45,6 @@ var tableAndSchemaKeys = map[string]string{
 	"confluent.value.subject.name.strategy": "How the validation of values derives the subject from the topic and the schema.",
 }
 
-var groupKeys = map[string]string{
-	"consumer.session.timeout.ms":      "A member that sends no heartbeat for this long is removed.",
-	"consumer.heartbeat.interval.ms":   "How often members send a heartbeat.",
-	"consumer.assignment.interval.ms":  "The shortest time between two computations of the assignment.",
-	"share.session.timeout.ms":         "A member that sends no heartbeat for this long is removed.",
-	"share.heartbeat.interval.ms":      "How often members send a heartbeat.",
-	"share.assignment.interval.ms":     "The shortest time between two computations of the assignment.",
-	"share.auto.offset.reset":          "Where the group begins in a partition that is new to it: latest, earliest or by_duration.",
-	"share.delivery.count.limit":       "The maximum number of delivery attempts for a record.",
-	"share.isolation.level":            "Whether members get all records (read_uncommitted) or only committed ones (read_committed).",
-	"share.partition.max.record.locks": "How many records of a partition may be in flight.",
-	"share.record.lock.duration.ms":    "How long a member may hold a record before it is delivered again.",
-	"share.renew.acknowledge.enable":   "Whether members may renew the lock of a record.",
-
-	"streams.session.timeout.ms":         "A stream thread that sends no heartbeat for this long is removed.",
-	"streams.heartbeat.interval.ms":      "How often members send a heartbeat.",
-	"streams.assignment.interval.ms":     "The shortest time between two computations of the assignment.",
-	"streams.initial.rebalance.delay.ms": "How long the first member waits for others before tasks are assigned.",
-	"streams.num.standby.replicas":       "How many standby tasks each stateful task gets.",
-	"streams.rack.aware.assignment.tags": "The client tags across whose values a task and its standbys are spread.",
-	"streams.task.offset.interval.ms":    "How often members report the changelog offsets of their tasks.",
-	"streams.assignor.name":              "The task assignor. Only sticky is supported.",
-	"streams.assignor.offload.enable":    "This config has no effect: assignments are always computed in the background.",
-	"streams.num.warmup.replicas":        "This config has no effect: no warm-up tasks are assigned.",
-	"streams.acceptable.recovery.lag":    "This config is passed to members, and does not change the assignment.",
-
-	"errors.deadletterqueue.topic.name":         "The dead-letter topic for the records that a share group fails to process.",
-	"errors.deadletterqueue.copy.record.enable": "Whether a dead-letter record has the original key and value.",
-}
-
 var brokerKeys = map[string]string{
 	"advertised.listeners":               "The addresses at which clients reach this broker.",
 	"auto.create.topics.enable":          "Whether a topic is created when a client requests its metadata.",

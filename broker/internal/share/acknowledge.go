@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/cpnode/cpnode/internal/kafka/groupconfig"
 	"github.com/cpnode/cpnode/ops"
 )
 
@@ -175,7 +176,7 @@ func (p *partition) checkLocks(m *member, batches []acknowledgementBatch) reques
 			return errorf(kerr.InvalidRecordState, "the member does not have the locks of offsets %d to %d; they may have expired",
 				b.FirstOffset, b.LastOffset)
 		case !p.group.settings.Renew && slices.Contains(b.AcknowledgeTypes, renew):
-			return errorf(kerr.InvalidRecordState, "the group does not allow renewing locks; set %s to true", ops.ShareRenew)
+			return errorf(kerr.InvalidRecordState, "the group does not allow renewing locks; set %s to true", groupconfig.ShareRenew.Name)
 		}
 	}
 	return requestError{}

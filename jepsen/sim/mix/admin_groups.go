@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/internal/kafka/groupconfig"
 	"github.com/cpnode/cpnode/test/framework/must"
 )
 
@@ -16,13 +16,13 @@ func (a *actor) configureGroup(ctx context.Context, name string) {
 	change := kmsg.NewPtrIncrementalAlterConfigsRequest()
 	change.Resources = []kmsg.IncrementalAlterConfigsRequestResource{{
 		ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: name,
-		Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: ops.ShareDeliveryLimit, Value: new("3")}},
+		Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: groupconfig.ShareDeliveryLimit.Name, Value: new("3")}},
 	}}
 	must.Do(kerr.ErrorForCode(must.Get(change.RequestWith(ctx, a.anyBroker())).Resources[0].ErrorCode))
 	describe := kmsg.NewPtrDescribeConfigsRequest()
 	describe.IncludeSynonyms = true
 	describe.Resources = []kmsg.DescribeConfigsRequestResource{
-		{ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: name, ConfigNames: []string{ops.ShareDeliveryLimit}},
+		{ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: name, ConfigNames: []string{groupconfig.ShareDeliveryLimit.Name}},
 	}
 	eventually(ctx, func() {
 		configs := must.Get(describe.RequestWith(ctx, a.anyBroker())).Resources[0].Configs

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/cpnode/cpnode/internal/base/sleep"
+	"github.com/cpnode/cpnode/internal/kafka/groupconfig"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/test/framework/must"
 )
@@ -58,9 +59,9 @@ func (a *actor) newDeadLetters(group string, au *audience) *deadLetters {
 }
 
 func (d *deadLetters) configure(config map[string]string) {
-	config[ops.ShareDeadLetterTopic] = d.settings.Name
-	config[ops.ShareDeadLetterCopy] = strconv.FormatBool(d.copies)
-	config[ops.ShareDeliveryLimit] = strconv.Itoa(deadLetterLimit)
+	config[groupconfig.DeadLetterTopic.Name] = d.settings.Name
+	config[groupconfig.DeadLetterCopy.Name] = strconv.FormatBool(d.copies)
+	config[groupconfig.ShareDeliveryLimit.Name] = strconv.Itoa(deadLetterLimit)
 }
 
 // note takes a record that a member is about to acknowledge.

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 
 	"github.com/cpnode/cpnode/internal/base/sleep"
+	"github.com/cpnode/cpnode/internal/kafka/groupconfig"
 	"github.com/cpnode/cpnode/jepsen/groups"
 	"github.com/cpnode/cpnode/jepsen/shares"
 	"github.com/cpnode/cpnode/ops"
@@ -110,7 +111,7 @@ func (a *actor) pollAndCommit(ctx context.Context, client *kgo.Client, au *audie
 // members also give records up.
 func (a *actor) consumeInShareGroup(ctx context.Context) {
 	group := "share" + a.suffix
-	config := map[string]string{ops.ShareAutoOffsetReset: "earliest", ops.ShareIsolationLevel: "read_committed"}
+	config := map[string]string{groupconfig.ShareAutoOffsetReset.Name: "earliest", groupconfig.ShareIsolationLevel.Name: "read_committed"}
 	au := newAudience()
 	var letters *deadLetters
 	if a.chance(70) {

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/cpnode/cpnode/internal/base/sleep"
+	"github.com/cpnode/cpnode/internal/kafka/groupconfig"
 	"github.com/cpnode/cpnode/jepsen/groups"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/test/framework/must"
@@ -51,7 +52,7 @@ func (a *actor) runStreamsGroup(ctx context.Context) {
 	name := "streams" + a.suffix
 	app := &application{group: name, source: name + "-source", changelog: name + "-changelog"}
 	insist(ctx, "the topic and the config of a streams group", func(ctx context.Context) {
-		config := map[string]string{ops.StreamsStandbyReplicas: "1"}
+		config := map[string]string{groupconfig.StreamsStandbyReplicas.Name: "1"}
 		must.Get(a.control.PutGroupConfig(ctx, &ops.PutGroupConfigRequest{GroupID: name, Config: config}))
 		if _, err := a.admin.CreateTopic(ctx, streamsTasks, -1, nil, app.source); !errors.Is(err, kerr.TopicAlreadyExists) {
 			must.Do(err)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/cpnode/cpnode/admin/kafkaclient"
 	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/internal/kafka/groupconfig"
 	"github.com/cpnode/cpnode/ops"
 )
 
@@ -26,9 +27,10 @@ func TestGroupConfigsAreCopied(t *testing.T) {
 	m := newMigration(t)
 	m.source.join()
 	m.source.setGroupConfig("billing",
-		config{ops.ShareDeadLetterTopic: "dlq.orders", ops.ShareIsolationLevel: "read_committed", ops.ShareDeliveryLimit: "3"})
-	m.source.setGroupConfig("unrelated", config{ops.ShareDeliveryLimit: "3"})
-	m.here.setGroupConfig("billing", config{ops.ShareDeliveryLimit: "4"})
+		config{groupconfig.DeadLetterTopic.Name: "dlq.orders", groupconfig.ShareIsolationLevel.Name: "read_committed",
+			groupconfig.ShareDeliveryLimit.Name: "3"})
+	m.source.setGroupConfig("unrelated", config{groupconfig.ShareDeliveryLimit.Name: "3"})
+	m.here.setGroupConfig("billing", config{groupconfig.ShareDeliveryLimit.Name: "4"})
 	configsHere := func(c require.TestingT) []ops.GroupConfig {
 		listed, err := m.ListGroupConfigs(m.ctx, &ops.ListGroupConfigsRequest{Limit: 10})
 		require.NoError(c, err)
@@ -37,7 +39,7 @@ func TestGroupConfigsAreCopied(t *testing.T) {
 
 	plan, err := m.PlanMigration(m.ctx, &api.PlanMigrationRequest{Patterns: orders})
 	require.NoError(t, err)
-	want := config{ops.ShareDeadLetterTopic: "dlq.orders", ops.ShareIsolationLevel: "read_committed"}
+	want := config{groupconfig.DeadLetterTopic.Name: "dlq.orders", groupconfig.ShareIsolationLevel.Name: "read_committed"}
 	require.Equal(t, want, plan.GroupConfigs[0].Config)
 	require.Regexp(t, `also migrate dlq.orders\n.*none of the topics now: unrelated$`, strings.Join(plan.Checks, "\n"))
 	require.Len(t, configsHere(t)[0].Config, 1, "a plan changes nothing")
@@ -45,10 +47,10 @@ func TestGroupConfigsAreCopied(t *testing.T) {
 	started, err := m.StartMigration(m.ctx, &api.StartMigrationRequest{Patterns: orders})
 	require.NoError(t, err)
 	require.Contains(t, strings.Join(started.Warnings, "\n"), `group billing, share.delivery.count.limit=3: the group keeps the value "4"`)
-	want[ops.ShareDeliveryLimit] = "4"
+	want[groupconfig.ShareDeliveryLimit.Name] = "4"
 	require.Equal(t, []ops.GroupConfig{{GroupID: "billing", Config: want}}, configsHere(t))
 
-	m.source.setGroupConfig("billing", config{ops.StreamsStandbyReplicas: "1"})
-	want[ops.StreamsStandbyReplicas] = "1"
+	m.source.setGroupConfig("billing", config{groupconfig.StreamsStandbyReplicas.Name: "1"})
+	want[groupconfig.StreamsStandbyReplicas.Name] = "1"
 	require.EventuallyWithT(t, func(c *assert.CollectT) { assert.Equal(c, want, configsHere(c)[0].Config) }, patience, tick)
 }

@@ -45,7 +45,7 @@ func (p *plan) planGroups(ctx context.Context) error {
 			continue
 		}
 		config := remaining[id]
-		if config[ops.ShareDeadLetterTopic] != "" {
+		if config[groupconfig.DeadLetterTopic.Name] != "" {
 			output.Warn(p.Cmd, groupconfig.DeadLetterLoss(id))
 		}
 		request := &ops.PutGroupConfigRequest{GroupID: id, Unset: slices.Sorted(maps.Keys(config))}
@@ -115,7 +115,7 @@ func (p *plan) planGroup(ctx context.Context, want declaration.Group, have map[s
 	if err != nil {
 		output.Warn(p.Cmd, fmt.Sprintf("the config of group %s was not checked against the brokers' bounds: %v", want.Name, err))
 	}
-	p.warnOfDeadLetterTopic(ctx, want.Name, request.Config[ops.ShareDeadLetterTopic])
+	p.warnOfDeadLetterTopic(ctx, want.Name, request.Config[groupconfig.DeadLetterTopic.Name])
 	action := actionUpdate
 	if len(have) == 0 {
 		action = actionCreate

@@ -74,8 +74,8 @@ confirmation. Requires the permission alter_configs on the group.`,
 	unset := c.Flags().StringSlice("unset", nil, "config keys to reset to their defaults")
 	dryRun := c.Flags().Bool("dry-run", false, "validate and show the change without making it")
 	c.ValidArgsFunction = f.Completion((*kafkaclient.Client).GroupIDs, 1)
-	cli.CompleteWords(c, "unset", groupadmin.Keys...)
-	assignments := lists.Map(groupadmin.Keys, func(key string) string { return key + "=" })
+	cli.CompleteWords(c, "unset", groupconfig.Names()...)
+	assignments := lists.Map(groupconfig.Names(), func(key string) string { return key + "=" })
 	cli.CompleteFlagWith(c, "config",
 		cobra.FixedCompletions(assignments, cobra.ShellCompDirectiveNoFileComp|cobra.ShellCompDirectiveNoSpace))
 	c.RunE = func(cmd *cobra.Command, args []string) error {

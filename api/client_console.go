@@ -29,6 +29,11 @@ func (c *Client) VisibleGroup(ctx context.Context, id string) (*console.Group, e
 	return askConsole[console.Group](ctx, c, "group", raftnode.Linearizable, &console.GroupRequest{GroupID: id, AllMembers: true})
 }
 
+// FirstOffsets finds records by their timestamps. It requires the permission describe on the topic.
+func (c *Client) FirstOffsets(ctx context.Context, r *console.FirstOffsetsRequest) (*console.FirstOffsets, error) {
+	return askConsole[console.FirstOffsets](ctx, c, "first-offsets", raftnode.Linearizable, r)
+}
+
 // CheckGroupConfig returns an error with the code InvalidRequest if a node's broker would reject a change of a group's config.
 // PutGroupConfig does not check the brokers' bounds. It requires the permission describe on the cluster.
 func (c *Client) CheckGroupConfig(ctx context.Context, r *console.GroupConfigCheck) error {

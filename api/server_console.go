@@ -57,6 +57,7 @@ func (s *Server) addConsoleRoutes(routes map[string]route) {
 		return
 	}
 	routes[consolePath+"records"] = consoleRoute(s, nil, s.records)
+	routes[consolePath+"first-offsets"] = consoleRoute(s, nil, s.firstOffsets)
 	routes[consolePath+"table-rows"] = consoleRoute(s, nil, s.tableRows)
 	s.addSchemaRoutes(routes)
 	routes[consolePath+"group"] = consoleRoute(s, nil, s.group)
@@ -119,6 +120,14 @@ func (s *Server) configs(ctx context.Context, identity *access.Identity, r *cons
 		return nil, err
 	}
 	return s.config.Console.Configs(ctx, r)
+}
+
+// firstOffsets reveals only offsets, so it requires Describe on the topic, like Kafka's ListOffsets.
+func (s *Server) firstOffsets(ctx context.Context, identity *access.Identity, r *console.FirstOffsetsRequest) (any, error) {
+	if err := s.embedded.visibilityOf(identity).require(access.Describe.Topic(r.Topic), "ui-first-offsets"); err != nil {
+		return nil, err
+	}
+	return r.Search(ctx, s.config.Console.Records)
 }
 
 func (s *Server) checkGroupConfig(_ context.Context, _ *access.Identity, r *console.GroupConfigCheck) (any, error) {

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"maps"
 	"slices"
 
 	"github.com/cpnode/cpnode/api/console"
@@ -17,10 +18,10 @@ func (v visibility) restrictStatus(g *console.Group) {
 		return
 	}
 	status := *g.DeadLetters
-	for topic, records := range status.WaitingByTopic {
-		if !v.hidesTopic(topic) {
-			status.Waiting += records
-		}
+	status.WaitingByTopic = maps.Clone(status.WaitingByTopic)
+	maps.DeleteFunc(status.WaitingByTopic, func(topic string, _ int64) bool { return v.hidesTopic(topic) })
+	for _, records := range status.WaitingByTopic {
+		status.Waiting += records
 	}
 	// The topic's name is part of the group's config, which the user may see. Whether the topic exists is not.
 	switch isHidden := v.hidesTopic(status.Topic); {

@@ -37,7 +37,7 @@ type DeadLetters struct {
 	// Waiting counts the failed records whose dead-letter records are not stored yet. It is the sum of WaitingByTopic over the topics
 	// that the user may see.
 	Waiting        int64            `json:"waiting"`
-	WaitingByTopic map[string]int64 `json:"-"`
+	WaitingByTopic map[string]int64 `json:"waiting_by_topic,omitempty"`
 	// Problem explains why records wait, or would wait. Delay takes its place if records wait although the topic accepts them.
 	Problem string `json:"problem,omitempty"`
 	Delay   string `json:"-"`

@@ -25,4 +25,6 @@ type Config struct {
 	Value string `json:"value"`
 	// Source is where the value comes from: topic, group, broker or default.
 	Source string `json:"source"`
+	// NoEffect explains why a key that is set has no effect, or is empty.
+	NoEffect string `json:"no_effect,omitempty"`
 }

@@ -92,6 +92,8 @@ type EmbeddedConfig struct {
 	OAuth *oauth.Verifier
 	// Audit gets the events of the audit log, unless it is nil.
 	Audit access.Auditor
+	// Mutations enforces the controller_mutation_rate quotas of users. If it is nil, they do not apply to this API.
+	Mutations MutationQuota
 }
 
 // DefaultRequestMemory is enough for 14 requests of 8 MiB at a time, or for thousands of small ones.
@@ -109,6 +111,8 @@ type Embedded struct {
 	guard  *access.Guard
 	oauth  *oauth.Verifier // nil without a provider
 	limits ops.Limits
+	// mutations is nil without EmbeddedConfig.Mutations.
+	mutations MutationQuota
 	// hasAuditLog is false without EmbeddedConfig.Audit.
 	hasAuditLog bool
 	// memory is the budget of EmbeddedConfig.RequestMemory.
@@ -163,6 +167,7 @@ func NewEmbedded(node Node, config EmbeddedConfig) *Embedded {
 		operations: map[string]*operation{},
 	}
 	e.oauth = config.OAuth
+	e.mutations = config.Mutations
 	e.hasAuditLog = config.Audit != nil
 	e.compressor.Concurrency = responseCompressors
 	e.self = access.Identity{Kind: access.Node, Name: e.id}

@@ -173,6 +173,9 @@ func (e *Embedded) run(
 	if err != nil {
 		return nil, Info{}, err
 	}
+	if err := e.admitMutations(ctx, identity, req); err != nil {
+		return nil, Info{}, err
+	}
 	if read.Level == raftnode.Stale {
 		e.noteReader(req)
 	}

@@ -16,6 +16,11 @@ import (
 // fromBrokerKey marks the context of a call whose caller says that it is a broker without disks.
 type fromBrokerKey struct{}
 
+// isFromBroker reports whether a caller claims to be a stateless broker, and has a broker's permission.
+func (e *Embedded) isFromBroker(ctx context.Context, identity *access.Identity) bool {
+	return ctx.Value(fromBrokerKey{}) != nil && e.guard.Allows(identity, access.ClusterAction.Cluster())
+}
+
 // audit records a request that was executed, without its secrets. resources is what describeResources has returned before that.
 func (e *Embedded) audit(
 	ctx context.Context, identity *access.Identity, op *operation, req ops.Request, resources string, response any, err error,
@@ -49,7 +54,7 @@ func (e *Embedded) audit(
 // kindOfChange tells the calls of a broker without disks, which has recorded the change with the client who asked for it. That
 // claim only relabels the event.
 func (e *Embedded) kindOfChange(ctx context.Context, identity *access.Identity) access.AuditKind {
-	if ctx.Value(fromBrokerKey{}) != nil && e.guard.Allows(identity, access.ClusterAction.Cluster()) {
+	if e.isFromBroker(ctx, identity) {
 		return access.AuditRelay
 	}
 	return access.AuditChange

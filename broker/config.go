@@ -125,6 +125,9 @@ type Config struct {
 	// (errors.deadletterqueue.auto.create.topics.enable).
 	AutoCreateDeadLetterTopics bool
 
+	// Quotas are shared with the node, which runs their Follow. If it is nil, the broker keeps its own.
+	Quotas *Quotas
+
 	// MaxTransactionTimeout bounds the timeout that a transactional producer may ask for; zero means the default
 	// (transaction.max.timeout.ms).
 	MaxTransactionTimeout time.Duration

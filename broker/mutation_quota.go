@@ -1,12 +1,37 @@
 package broker
 
 import (
+	"context"
+	"log/slog"
 	"math"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/cpnode/cpnode/broker/internal/quota"
 )
+
+// Quotas keeps the accounts of clients. A node shares them between its broker and its HTTP API, so that a user has one mutation quota
+// on all listeners of that node.
+type Quotas struct{ limiters quota.Limiters }
+
+// NewQuotas returns accounts that limit nobody until Follow runs.
+func NewQuotas() *Quotas { return &Quotas{quota.NewLimiters()} }
+
+// Follow keeps the quotas up to date until ctx ends.
+func (q *Quotas) Follow(ctx context.Context, plane quota.Plane, logger *slog.Logger) {
+	q.limiters.Follow(ctx, plane, logger)
+}
+
+// AdmitMutations is an [api.MutationQuota]. A request of the HTTP API has no client id.
+func (q *Quotas) AdmitMutations(user string, partitions []int64) time.Duration {
+	own, isLimited := q.limiters.Mutations.Find(quota.Client{User: user})
+	if !isLimited {
+		return 0
+	}
+	return own.Admit(time.Now(), partitions...)
+}
 
 // firstVersionWithQuotaError has the requests whose clients retry after THROTTLING_QUOTA_EXCEEDED (KIP-599), and the version from which
 // on they do.
@@ -29,9 +54,8 @@ func (b *Broker) admitMutation(c *call, partitions int64) itemStatus {
 		b.reportThrottle(c, key, c.throttleMillis)
 		return itemStatus{}
 	}
-	debt := q.Charge(0, time.Now())
+	debt := q.Admit(time.Now(), partitions)
 	if debt == 0 {
-		q.Charge(int(partitions), time.Now())
 		return itemStatus{}
 	}
 	if c.throttleMillis == 0 { // the topics of one request share one wait

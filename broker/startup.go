@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -18,7 +19,6 @@ import (
 	"github.com/cpnode/cpnode/broker/internal/loglimit"
 	"github.com/cpnode/cpnode/broker/internal/memory"
 	"github.com/cpnode/cpnode/broker/internal/migration"
-	"github.com/cpnode/cpnode/broker/internal/quota"
 	"github.com/cpnode/cpnode/broker/internal/read"
 	"github.com/cpnode/cpnode/broker/internal/traffic"
 	"github.com/cpnode/cpnode/broker/internal/write"
@@ -50,7 +50,7 @@ func New(plane ControlPlane, objects objectstore.Store, config Config) (*Broker,
 		apis:        newAPITable(),
 		logger:      config.Logger,
 		memory:      memory.NewPool(config.MemoryBytes),
-		quotas:      quota.NewLimiters(),
+		quotas:      cmp.Or(config.Quotas, NewQuotas()).limiters,
 		peerKey:     peerlink.NewKeyOn(hostnet.Of(&config)),
 		advertised:  config.AdvertisedAddr,
 		listeners:   map[net.Listener]struct{}{},
@@ -87,7 +87,9 @@ func New(plane ControlPlane, objects objectstore.Store, config Config) (*Broker,
 			buffers.Trim()
 		}
 	})
-	b.running.Go(func() { b.quotas.Follow(b.ctx, b.plane, b.logger) })
+	if b.config.Quotas == nil {
+		b.running.Go(func() { b.quotas.Follow(b.ctx, b.plane, b.logger) })
+	}
 	return b, nil
 }
 

@@ -78,12 +78,15 @@ const (
 	NodeCorrupt             Code = "NODE_CORRUPT"
 	OutcomeUnknown          Code = "OUTCOME_UNKNOWN"
 	NotCaughtUp             Code = "NOT_CAUGHT_UP"
+	ThrottlingQuotaExceeded Code = "THROTTLING_QUOTA_EXCEEDED"
 )
 
 // Error is the error of a whole request. For errors.Is, two of them are equal if their codes are.
 type Error struct {
 	Code    Code
 	Message string
+	// RetryAfterMs is how long the caller must wait after ThrottlingQuotaExceeded.
+	RetryAfterMs int64 `json:",omitzero"`
 }
 
 func (e *Error) Error() string { return fmt.Sprintf("%s: %s", e.Code, e.Message) }

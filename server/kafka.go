@@ -68,6 +68,7 @@ func (s *Server) startKafka() error {
 	s.serveKafka(len(s.config.Node.Peers) > 1, func() (*broker.Broker, error) {
 		c := s.brokerConfig(s.node.Status().ClusterID)
 		c.NodeID = cmp.Or(c.NodeID, s.config.Node.NodeID)
+		c.Quotas = s.quotas
 		return broker.New(brokerPlane(s.plane), s.guarded, c)
 	})
 	s.closeKafkaAtEnd(s.node)

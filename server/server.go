@@ -13,6 +13,7 @@ import (
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/archive"
 	"github.com/cpnode/cpnode/archive/highwater"
+	"github.com/cpnode/cpnode/broker"
 	"github.com/cpnode/cpnode/raftnode"
 )
 
@@ -21,6 +22,7 @@ type Server struct {
 	*host
 	node      *raftnode.Node
 	plane     *api.Embedded
+	quotas    *broker.Quotas
 	archiver  *archive.Archiver // nil without a durable object store
 	highWater *highwater.Keeper // nil without a durable store
 	// hasComparedHistory is the archiver's HasCompared. It is atomic because the readiness is polled before the workers start.
@@ -159,10 +161,13 @@ func (s *Server) openNode() (err error) {
 		return err
 	}
 	s.background(s.watchNode)
+	s.quotas = broker.NewQuotas()
 	s.plane = api.NewEmbedded(s.node, api.EmbeddedConfig{
 		Limits: c.Node.Settings.Limits, RequestMemory: c.RequestMemory, SuperUsers: strings.Join(c.SuperPrincipals(), ";"),
 		Logger: s.logger, Registerer: s.registry, Rack: c.Kafka.Rack, OAuth: s.verifier, Audit: audit,
+		Mutations: s.quotas.AdmitMutations,
 	})
+	s.background(func(ctx context.Context) { s.quotas.Follow(ctx, s.plane, s.logger) })
 	if c.PrivateObjects { // after the node, because it may lie in the data directory, which must begin empty
 		return os.MkdirAll(c.ObjectStore.Directory, 0o700)
 	}

@@ -49,6 +49,9 @@ var Errors = map[ops.Code]ErrorKind{
 	ops.Overloaded: {
 		Status: http.StatusTooManyRequests, Elsewhere: true, Meaning: "Too many requests are in flight; nothing was proposed.",
 	},
+	ops.ThrottlingQuotaExceeded: {
+		Status: http.StatusTooManyRequests, Meaning: "The user's controller_mutation_rate quota is exceeded; nothing was proposed.",
+	},
 	ops.Internal:                {Status: http.StatusInternalServerError, Meaning: "Internal error; see the node's log."},
 	ops.UnsupportedFeatureLevel: {Status: http.StatusNotImplemented, Meaning: "The cluster's feature level does not support this yet."},
 	ops.NoLeader: {
@@ -83,11 +86,13 @@ type errorObject struct {
 type errorBody struct {
 	Code    ops.Code `json:"code" doc:"Machine-readable error code."`
 	Message string   `json:"message" doc:"Human-readable error message."`
+
+	RetryAfterMs int64 `json:"retry_after_ms,omitzero" doc:"Only with THROTTLING_QUOTA_EXCEEDED: how long to wait."`
 }
 
 // AppendError appends the body of an error response to dst, in the format f.
 func AppendError(f wire.Format, dst []byte, e *ops.Error) []byte {
-	object := errorObject{errorBody{Code: e.Code, Message: strings.ToValidUTF8(e.Message, "?")}}
+	object := errorObject{errorBody{Code: e.Code, Message: strings.ToValidUTF8(e.Message, "?"), RetryAfterMs: e.RetryAfterMs}}
 	dst, err := wire.Append(f, dst, &object)
 	if err != nil {
 		panic(err) // encoding two valid strings cannot fail
@@ -101,7 +106,7 @@ func DecodeError(f wire.Format, body []byte) (e *ops.Error, ok bool) {
 	if err := wire.DecodeAnswer(f, body, &object); err != nil || object.Error.Code == "" {
 		return nil, false
 	}
-	return &ops.Error{Code: object.Error.Code, Message: object.Error.Message}, true
+	return &ops.Error{Code: object.Error.Code, Message: object.Error.Message, RetryAfterMs: object.Error.RetryAfterMs}, true
 }
 
 // RefusedField converts the codec's error for a request body into the error that the client receives.

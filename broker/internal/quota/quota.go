@@ -37,6 +37,8 @@ type Limiter struct {
 	// taken while it is held.
 	mu      sync.Mutex
 	buckets map[bucketKey]bucket
+	// scratch holds the bucket that update is changing. A local variable would cost an allocation for each request.
+	scratch bucket
 }
 
 // rule is one entity's rate. A new rate is a new rule, with full buckets.
@@ -153,16 +155,44 @@ func (q Quota) Retired() <-chan struct{} { return q.key.rule.retired }
 
 // Charge counts bytes or mutations, and returns how long the client must pause to be within its quota again.
 func (q Quota) Charge(units int, now time.Time) time.Duration {
+	return q.update(func(b *bucket) time.Duration { return b.charge(q.limiter.shape, q.cost(int64(units)), now) })
+}
+
+// Admit charges a series of mutations, and returns 0, if the client has no debt before each of them. The last one may have any size.
+// Otherwise Admit charges nothing, and returns the debt that stands in the way.
+func (q Quota) Admit(now time.Time, mutations ...int64) time.Duration {
+	return q.update(func(b *bucket) time.Duration {
+		charged := *b
+		for _, units := range mutations {
+			if debt := charged.charge(q.limiter.shape, 0, now); debt > 0 {
+				return debt
+			}
+			charged.charge(q.limiter.shape, q.cost(units), now)
+		}
+		*b = charged
+		return 0
+	})
+}
+
+// cost returns the time that units take at the quota's rate.
+func (q Quota) cost(units int64) time.Duration {
+	return time.Duration(min(float64(units)/q.Rate(), maxDebt.Seconds()) * float64(time.Second))
+}
+
+// update calls change on the client's bucket, under the limiter's lock, and returns its result.
+func (q Quota) update(change func(*bucket) time.Duration) time.Duration {
 	l := q.limiter
-	r := q.key.rule
-	cost := time.Duration(min(float64(units)/r.rate, maxDebt.Seconds()) * float64(time.Second))
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	own, tracked := l.buckets[q.key]
-	if !q.perClient || (!tracked && len(l.buckets) >= maxBuckets) {
-		return r.shared.charge(l.shape, cost, now)
+	if !q.perClient {
+		return change(&q.key.rule.shared)
 	}
-	pause := own.charge(l.shape, cost, now)
-	l.buckets[q.key] = own
+	own, tracked := l.buckets[q.key]
+	if !tracked && len(l.buckets) >= maxBuckets {
+		return change(&q.key.rule.shared)
+	}
+	l.scratch = own
+	pause := change(&l.scratch)
+	l.buckets[q.key] = l.scratch
 	return pause
 }

@@ -110,3 +110,28 @@ func TestConsumingInAGroupCommitsAfterARestart(t *testing.T) {
 		require.Contains(t, strings.Join(warnings, "\n"), "connection refused; still trying")
 	})
 }
+
+func TestConsumeReportsThatItWaitsForAnOpenTransaction(t *testing.T) {
+	testbed.Run(t, func(t *testbed.Bed) {
+		s := t.StartReadyNode(t.NodeConfig())
+		createTopic(t, s, "orders", 1, nil)
+		producer := kafkaClient(t, s, kgo.TransactionalID("slow"))
+		require.NoError(t, producer.BeginTransaction())
+		send(t, producer, "orders", "pending")
+		client, err := kafkaclient.ConnectThrough(t.Context(), "test", func() (net.Conn, error) {
+			return t.Dial(s.Addresses().Kafka.Advertised)
+		})
+		require.NoError(t, err)
+		defer client.Close()
+		var out bytes.Buffer
+		require.NoError(t, client.Consume(t.Context(), &out, kafkaclient.ConsumeOptions{
+			Topic: "orders", Count: 1, ReadCommitted: true,
+			Format: func(line []byte, r *kgo.Record, _ int) []byte { return append(line, r.Value...) },
+			Warn: func(text string) {
+				out.WriteString(text + "\n")
+				require.NoError(t, producer.EndTransaction(t.Context(), kgo.TryCommit))
+			},
+		}))
+		require.Regexp(t, "^1 offsets of topic orders are behind an open transaction, and are read when it ends.*\npending$", out.String())
+	})
+}

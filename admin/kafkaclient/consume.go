@@ -34,15 +34,16 @@ type Format func(line []byte, r *kgo.Record, partitions int) []byte
 
 // ConsumeOptions say what to read.
 type ConsumeOptions struct {
-	Topic         string
-	Partitions    []int32  // empty for all; not with Group
-	From          Position // with Group: where it has no commit
-	Group         string
-	Count         int64     // 0 for no limit
-	UntilEnd      bool      // stop at the end that each partition had at the start
-	Until         *Position // unless nil, stop before this position; it requires UntilEnd
+	Topic      string
+	Partitions []int32  // empty for all; not with Group
+	From       Position // with Group: where it has no commit
+	Group      string
+	Count      int64     // 0 for no limit
+	UntilEnd   bool      // stop at the end that each partition had at the start
+	Until      *Position // unless nil, the end of the range that is read; it requires UntilEnd
+	// Lateness is how long after an Until that is a time a record of the range can still have been written.
+	Lateness      time.Duration
 	ReadCommitted bool
-	WarnOfAborted bool // without ReadCommitted: say if records of aborted or open transactions were printed
 	Format        Format
 	Warn          func(string)
 }
@@ -58,7 +59,7 @@ func (c *Client) Consume(ctx context.Context, out io.Writer, o ConsumeOptions) e
 			err = r.poll(ctx)
 		}
 		if err == nil && !r.counted() {
-			r.warnOfOpenTransactions()
+			r.warnOfUnsearchedEnd()
 			err = r.correctCommits(ctx)
 		}
 	}
@@ -82,7 +83,11 @@ type consumer struct {
 
 	partitionCount int // of the topic, as far as it is known; it can grow
 
-	undecided map[transactionKey]bool // transactions with printed records, whose marker has not come yet
+	times timeRange
+
+	// isStalled means that no record has arrived since the last look for an open transaction, and stallReported that one was found.
+	isStalled, stallReported bool
+
 	// deletedBelow has, by partition, the end of the deleted offsets that were reported.
 	deletedBelow map[int32]int64
 	// unreadableAt has, by partition, the last offset that was reported as unreadable.
@@ -137,13 +142,20 @@ func (c *Client) newConsumer(ctx context.Context, out io.Writer, o ConsumeOption
 }
 
 // applyUntil lowers the end of each partition to the position Until. It removes the partitions that then end earlier from withUnstable,
-// because their open transactions are outside the range.
+// because their open transactions are outside the range. Without a group, a time is no position: see timeRange.
 func (r *consumer) applyUntil(ctx context.Context, withUnstable map[int32]span) error {
 	if r.Until == nil {
 		return nil
 	}
 	if r.Until.kind == atTime && r.Until.n > time.Now().UnixMilli() {
 		r.Warn("the range ends in the future, so it is read only up to the current end of the topic")
+	}
+	// A group cannot omit a record, because its next run would not read that record either.
+	if r.Group == "" {
+		r.times = newTimeRange(r.From, *r.Until, r.Lateness)
+		if r.Until.kind == atTime {
+			return nil
+		}
 	}
 	ends, err := r.client.resolve(ctx, r.Topic, only(r.spans, r.Partitions), *r.Until, r.ReadCommitted)
 	for p, end := range ends {
@@ -231,6 +243,7 @@ func (r *consumer) poll(ctx context.Context) error {
 	if len(reached) > 0 {
 		r.metadataOutage.end()
 		r.pollOutage.end()
+		r.isStalled = false
 	}
 	if err == nil && wait.Err() != nil && ctx.Err() == nil && len(reached) == 0 {
 		reached, err = r.whenIdle(ctx)
@@ -305,8 +318,7 @@ func (r *consumer) print(ctx context.Context, fetches kgo.Fetches) (map[int32]in
 			w.mark(record.Partition, end)
 			continue
 		}
-		r.noteTransaction(record)
-		if !record.Attrs.IsControl() {
+		if !record.Attrs.IsControl() && r.selectByTime(record) {
 			r.partitionCount = max(r.partitionCount, len(r.spans), len(r.starts), int(record.Partition)+1)
 			w.text = r.Format(w.text, record, r.partitionCount)
 			r.printed++
@@ -359,6 +371,7 @@ func (r *consumer) whenIdle(ctx context.Context) (map[int32]int64, error) {
 		return r.skipGaps(ctx, t)
 	}
 	r.probePartitions(ctx, t)
+	r.warnOfStall(ctx)
 	return nil, ctx.Err()
 }
 

@@ -54,12 +54,37 @@ func (r *consumer) warnOfUnreadable(partition int32, offset int64) {
 
 // warnOfUnstableEnd is for a reader of committed records that stops at the end, which is then the oldest open transaction.
 func (r *consumer) warnOfUnstableEnd(all map[int32]span) {
-	var behind int64
-	for partition, stable := range only(r.spans, r.Partitions) {
-		behind += max(all[partition].end-stable.end, 0)
-	}
-	if behind > 0 {
+	if behind := r.unstableOffsets(r.spans, all); behind > 0 {
 		r.Warn(fmt.Sprintf("%d offsets of topic %s are behind an open transaction, and are not read; cpnode txn list shows it",
+			behind, r.Topic))
+	}
+}
+
+// unstableOffsets counts the offsets between the last stable offset and the end of each selected partition.
+func (r *consumer) unstableOffsets(stable, all map[int32]span) (count int64) {
+	for partition, s := range only(stable, r.Partitions) {
+		count += max(all[partition].end-s.end, 0)
+	}
+	return count
+}
+
+// warnOfStall reports, once, that an idle consumer without an end is waiting for an open transaction.
+func (r *consumer) warnOfStall(ctx context.Context) {
+	if !r.ReadCommitted || r.isStalled || r.stallReported {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, idleTime)
+	defer cancel()
+	// The ends are listed first, so that records which arrive between the two requests do not count as unstable.
+	all, allErr := r.client.spans(ctx, false, r.Topic)
+	stable, stableErr := r.client.spans(ctx, true, r.Topic)
+	r.isStalled = true
+	if allErr != nil || stableErr != nil { // whenIdle reports an outage
+		return
+	}
+	if behind := r.unstableOffsets(stable[r.Topic], all[r.Topic]); behind > 0 {
+		r.stallReported = true
+		r.Warn(fmt.Sprintf("%d offsets of topic %s are behind an open transaction, and are read when it ends; cpnode txn list shows it",
 			behind, r.Topic))
 	}
 }

@@ -209,15 +209,11 @@ func (g *guardedNode) testTransactions(t *testing.T) {
 		return c
 	}
 	aborted, open := begin("aborted"), begin("open")
-	require.Contains(t, typing(t, exitOK, "", "topic consume t-txn -e"+g.reader), "warning: records of an open transaction were printed")
 	require.NoError(t, aborted.EndTransaction(t.Context(), kgo.TryAbort))
-	printed := cpnode(t, strings.Fields("topic consume t-txn -e"+g.reader)...)
-	require.Equal(t, "plain\naborted\nopen\n", printed.stdout)
-	require.Regexp(t, "^warning: partition 0: records of an aborted transaction were printed.*\n$", printed.stderr)
-	require.Regexp(t, "^warning: .* behind an open transaction.*\nplain\n$",
-		typing(t, exitOK, "", "topic consume t-txn -e --read-committed"+g.reader))
+	require.Equal(t, "plain\naborted\nopen\n", typing(t, exitOK, "", "topic consume t-txn -e --read-committed=false"+g.reader))
+	require.Regexp(t, "^warning: .* behind an open transaction.*\nplain\n$", typing(t, exitOK, "", "topic consume t-txn -e"+g.reader))
 	require.NoError(t, open.EndTransaction(t.Context(), kgo.TryCommit))
-	require.Equal(t, "plain\nopen\n", typing(t, exitOK, "", "topic consume t-txn -e --read-committed -g g-txn"+g.reader))
+	require.Equal(t, "plain\nopen\n", typing(t, exitOK, "", "topic consume t-txn -e -g g-txn"+g.reader))
 	require.Zero(t, g.group(t, "g-txn", g.watcher).LagRecords, "markers are no lag")
 }
 

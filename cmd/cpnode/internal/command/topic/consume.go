@@ -38,7 +38,11 @@ func consumeCommand() *cobra.Command {
 		Short:      "Print the records of a topic",
 		Long: `Prints each record's value on a line, and waits for more until Ctrl-C. Control
 characters are escaped on a terminal only. -o json prints one object per record,
-with base64 for data that is not UTF-8.
+with base64 for data that is not UTF-8. Records of open and aborted transactions
+are skipped, unless --read-committed=false is given.
+
+With --until, a time selects records by their timestamps, in whatever order they
+were written. A large partition is searched until --lateness after the range.
 
 Keys and values with a schema are printed as JSON, unless --raw is given. -o json
 keeps their bytes, and adds value_json and value_schema, and the same for the key.
@@ -63,20 +67,21 @@ Requires the permission read on the topic, and on the group.
 	f, o := connection.AddKafkaFlags(c), kafkaclient.ConsumeOptions{}
 	from := c.Flags().String("offset", "start", "position to start at; with a group, only in partitions without a committed offset")
 	until := c.Flags().String("until", "", "position to stop before, in each partition; implies --exit")
+	cli.DurationVar(c, &o.Lateness, "lateness", time.Hour, "how long after the time of --until records of the range may have been written")
 	fields := c.Flags().StringSlice("print", []string{"value"}, "fields to print, separated by tabs: "+recordFieldNames)
 	c.Flags().Int64VarP(&o.Count, "num", "n", 0, "stop after this many records")
 	c.Flags().BoolVarP(&o.UntilEnd, "exit", "e", false, "stop at the current end of the topic")
 	c.Flags().StringVarP(&o.Group, "group", "g", "", "consume as a member of this consumer group")
 	c.Flags().Int32SliceVarP(&o.Partitions, "partitions", "p", nil, "partitions to read, such as 0,2")
 	c.Flag("partitions").DefValue = "all"
-	c.Flags().BoolVar(&o.ReadCommitted, "read-committed", false, "skip records of open and aborted transactions")
+	c.Flags().BoolVar(&o.ReadCommitted, "read-committed", true, "skip records of open and aborted transactions")
 	raw := c.Flags().Bool("raw", false, "do not decode keys and values that have a schema")
 	decode := c.Flags().Bool("decode", false, "decode piped output too, using the registry in --command-config")
 	keyFormat := c.Flags().String("key-format", automaticFormat, "decode keys as: auto, integer, long or double")
 	valueFormat := c.Flags().String("value-format", automaticFormat, "decode values as: auto, integer, long or double")
 	share := addShareFlags(c, f)
 	registry, decoder := connection.AddRegistryFlag(c), &RecordDecoder{warned: map[string]bool{}}
-	cli.ShowOnlyFlags(c, "offset", "until", "print", "num", "exit", "group", "share-group", "partitions", "read-committed",
+	cli.ShowOnlyFlags(c, "offset", "until", "print", "num", "exit", "group", "share-group", "partitions",
 		"value-format", "raw", "output", "bootstrap-server")
 	for _, flag := range []string{"key-format", "value-format"} {
 		cli.CompleteWords(c, flag, append(lists.Map(numberFormats, func(f numberFormat) string { return f.name }), automaticFormat)...)
@@ -87,7 +92,6 @@ Requires the permission read on the topic, and on the group.
 	cli.CompleteWords(c, "print", strings.Split(recordFieldNames, ", ")...)
 	c.RunE = func(cmd *cobra.Command, args []string) (err error) {
 		o.Topic, o.Warn = args[0], func(text string) { output.Warn(cmd, text) }
-		o.WarnOfAborted = !cmd.Flags().Changed("read-committed")
 		decoder.warn = o.Warn
 		err = cmp.Or(setRange(cmd, &o, *from, *until), share.check(cmd),
 			decoder.setFormat(serde.Key, *keyFormat), decoder.setFormat(serde.Value, *valueFormat))
@@ -149,6 +153,8 @@ func checkConsume(cmd *cobra.Command, o *kafkaclient.ConsumeOptions, format outp
 		return cli.Usagef("--group: must not be empty")
 	case o.Group != "" && len(o.Partitions) > 0:
 		return cli.Usagef("--group, --partitions: use only one of them; a group assigns the partitions")
+	case given("lateness") && (o.Until == nil || o.Group != ""):
+		return cli.Usagef("--lateness: requires --until, and does not apply to a group")
 	case given("print") && format == output.JSON:
 		return cli.Usagef("--print: applies to text; -o json has all fields")
 	case given("offset") && o.Group != "":

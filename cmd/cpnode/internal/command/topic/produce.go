@@ -50,8 +50,7 @@ the broker has auto.create.topics.enable, as cpnode dev does.`,
   cpnode topic produce orders --schema orders-value < orders.jsonl
   echo | cpnode topic produce users --key ada --tombstone
   cpnode topic produce images --input-format raw < logo.png
-  cpnode topic consume a -e -o json --read-committed |
-    cpnode topic produce b --input-format json`,
+  cpnode topic consume a -e -o json | cpnode topic produce b --input-format json`,
 	}
 	f, o := connection.AddKafkaFlags(c), kafkaclient.ProduceOptions{}
 	c.Flags().StringP("key", "k", "", "key of every record")

@@ -219,7 +219,7 @@ func (s *Server) records(ctx context.Context, identity *access.Identity, r *cons
 		Details: fmt.Sprintf("%+v", r.Ranges[:min(len(r.Ranges), maxAuditedRanges)]), Outcome: access.AuditOK, Routine: true,
 	})
 	if schemas := s.config.Console.Schemas; schemas != nil {
-		r.Decode = func(page *console.RecordsPage) { schemas.Decode(ctx, identity, r, page) }
+		r.Decode = schemas.Decoder(ctx, identity, r.Topic)
 	}
 	page, err := s.config.Console.Records(ctx, r)
 	// The records may come from a newer state, in which the permission has been revoked.
@@ -227,7 +227,7 @@ func (s *Server) records(ctx context.Context, identity *access.Identity, r *cons
 		err = guard.Authorize(identity, permission)
 	}
 	if err == nil && r.Decode != nil {
-		r.Decode(page)
+		r.Decode(page.Records, r.FieldBytes)
 	}
 	return page, err
 }

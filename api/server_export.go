@@ -25,7 +25,7 @@ func (s *Server) exportRecords(ctx context.Context, identity *access.Identity, r
 		return nil, err
 	}
 	if schemas := s.config.Console.Schemas; schemas != nil {
-		r.Decode = func(page *console.RecordsPage) { schemas.Decode(ctx, identity, r, page) }
+		r.Decode = schemas.Decoder(ctx, identity, r.Topic)
 	}
 	export, err := s.config.Console.Export(ctx, r)
 	if err == nil { // the permission may have been revoked during the search

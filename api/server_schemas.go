@@ -14,8 +14,8 @@ const SchemaRegistryPath = "/schema-registry"
 
 // ConsoleSchemas shows the web UI a schema registry, as far as the caller may see it.
 type ConsoleSchemas interface {
-	// Decode sets Decoded in the keys and values of a page that name a schema.
-	Decode(ctx context.Context, by *access.Identity, r *console.RecordsRequest, page *console.RecordsPage)
+	// Decoder returns the decoder for one request's records of a topic.
+	Decoder(ctx context.Context, by *access.Identity, topic string) console.Decoder
 	Subjects(ctx context.Context, by *access.Identity, r *console.SchemaSubjectsRequest) (*console.SchemaSubjects, error)
 	Subject(ctx context.Context, by *access.Identity, r *console.SchemaSubjectRequest) (*console.SchemaSubject, error)
 }

@@ -22,7 +22,7 @@ func TestAnExportReportsWhatItOmits(t *testing.T) {
 		s := t.StartReadyNode(actionsConfig(t))
 		client := kafkaClient(t, s, kgo.ProducerBatchMaxBytes(8<<20))
 		_, err := kadm.NewClient(client).CreateTopics(t.Context(), 1, -1, map[string]*string{"max.message.bytes": new("8000000")},
-			"many", "large", "heavy", "aborted")
+			"many", "large", "heavy", "aborted", "tagged")
 		require.NoError(t, err)
 		numbers := make([]*kgo.Record, 10_001)
 		for i := range numbers {
@@ -37,6 +37,13 @@ func TestAnExportReportsWhatItOmits(t *testing.T) {
 		send(t, transaction, "aborted", "undone")
 		require.NoError(t, transaction.EndTransaction(t.Context(), kgo.TryAbort))
 		send(t, client, "aborted", "kept")
+		require.NoError(t, transaction.BeginTransaction())
+		send(t, transaction, "aborted", "open")
+		tagged := &kgo.Record{Topic: "tagged"}
+		for i := range 5000 {
+			tagged.Headers = append(tagged.Headers, kgo.RecordHeader{Key: strconv.Itoa(i), Value: []byte("v")})
+		}
+		require.NoError(t, client.ProduceSync(t.Context(), tagged).FirstErr())
 		export := func(search fields) console.Export { return askConsole[console.Export](t, s, "export", search) }
 
 		newest := export(fields{"topic": "many", "backward": true})
@@ -52,8 +59,11 @@ func TestAnExportReportsWhatItOmits(t *testing.T) {
 		require.Equal(t, 5, cut.Records)
 		require.Contains(t, cut.Incomplete, "at most 16 MiB")
 		committed := export(fields{"topic": "aborted"})
-		require.Equal(t, console.Export{Lines: committed.Lines, Records: 1, Aborted: 1}, committed)
+		require.Equal(t, console.Export{Lines: committed.Lines, Records: 1, Aborted: 1, Pending: 1}, committed)
 		require.Contains(t, committed.Lines, `"value":"kept"`)
+		headers := export(fields{"topic": "tagged"})
+		require.Empty(t, headers.Incomplete)
+		require.Equal(t, 5000, strings.Count(headers.Lines, `"value":"v"`))
 	})
 }
 

@@ -210,7 +210,7 @@ func testHugeRecord(t *testbed.Bed, s *server.Server) {
 		require.Equal(t, console.Field{Bytes: value[:16<<10], Size: 10 << 20}, r.Value)
 		require.Equal(t, console.Field{}, r.Key)
 		require.EqualValues(t, 1000, r.HeaderCount)
-		require.Len(t, r.Headers, 100)
+		require.Len(t, r.Headers, 223, "16 KiB, with 64 bytes more for each header")
 		require.Equal(t, console.Header{Key: console.Field{Bytes: []byte("header-99"), Size: 9}, Value: console.Field{Size: -1}},
 			r.Headers[99])
 	}

@@ -3,6 +3,8 @@
 package console
 
 import (
+	"cmp"
+
 	"github.com/cpnode/cpnode/ops"
 )
 
@@ -14,6 +16,8 @@ const (
 	MaxRecords = 500
 	// MaxFieldBytes bounds Limit times FieldBytes.
 	MaxFieldBytes = 1 << 20
+	// WholeFieldBytes bounds a key, a value, and all headers together, where a search or an export needs the whole record.
+	WholeFieldBytes = 4 << 20
 	// minFieldBytes is the size of a transaction marker's key, which must not be truncated.
 	minFieldBytes = 4
 	// maxFilterBytes bounds the text of a filter, and the name of its field.
@@ -29,11 +33,18 @@ type RecordsRequest struct {
 	Backward bool `json:"backward"`
 	// Offset is the offset at which a forward read starts in each partition.
 	Offset int64 `json:"offset"`
-	// Since leaves out records with an earlier timestamp, in Unix ms.
+	// Since omits the records with an earlier timestamp, and Until omits those with the same or a later timestamp. Both are in Unix ms, and
+	// 0 is no bound.
 	Since int64 `json:"since"`
-	// Ranges continues from an earlier page, in place of the start position. Pass that page's Rest or Newer.
-	Ranges []Range `json:"ranges"`
-	// Filter is text that a key, value or header must contain, as it is stored or decoded. The case of ASCII letters is ignored.
+	Until int64 `json:"until"`
+	// Ranges continues from an earlier page, in place of the start position. Pass that page's Rest or Newer, and its TopicID.
+	Ranges  []Range `json:"ranges"`
+	TopicID string  `json:"topic_id"`
+	// Follow means that Ranges is a page's Newer. Partitions that were added since that page are read from their start, and so is a
+	// topic that was created again.
+	Follow bool `json:"follow"`
+	// Filter is text that a key, value or header must contain, as it is stored or decoded. The case of ASCII letters is ignored. A number
+	// also matches its encoding by Kafka's Integer, Long and Double serializers.
 	Filter string `json:"filter"`
 	// Field makes Filter the whole text of one field: "key", "value", "header.NAME", or a path in their JSON such as "key.id". Any
 	// other path is in the value. Without a Filter, the field only has to be there.
@@ -41,9 +52,12 @@ type RecordsRequest struct {
 	Limit int    `json:"limit"`
 	// FieldBytes is the size to which a record's key, its value, and all its headers together are each truncated.
 	FieldBytes int `json:"field_bytes"`
-	// Decode sets Decoded in the records of a page, for the filter. The server provides it if it knows a registry.
-	Decode func(*RecordsPage) `json:"-"`
+	// Decode is provided by the server if the server knows a registry.
+	Decode Decoder `json:"-"`
 }
+
+// Decoder sets Decoded in the keys and values that refer to a schema. It truncates each JSON text to fieldBytes.
+type Decoder func(records []Record, fieldBytes int)
 
 // Range is the offsets [From, To) of a partition. A To of -1 means the end of the log.
 type Range struct {
@@ -61,6 +75,8 @@ func (r *RecordsRequest) Validate() error {
 		return ops.Errorf(ops.InvalidRequest, "limit: must be from 1 to %d", MaxRecords)
 	case r.FieldBytes < minFieldBytes || r.FieldBytes > MaxFieldBytes/r.Limit:
 		return ops.Errorf(ops.InvalidRequest, "field_bytes: must be from %d to %d with this limit", minFieldBytes, MaxFieldBytes/r.Limit)
+	case r.Until != 0 && r.Until <= r.Since:
+		return ops.Errorf(ops.InvalidRequest, "until: must be after the start of the time range")
 	case len(r.Filter) > maxFilterBytes:
 		return ops.Errorf(ops.InvalidRequest, "filter: must be at most %d bytes", maxFilterBytes)
 	case len(r.Field) > maxFilterBytes:
@@ -73,6 +89,7 @@ func (r *RecordsRequest) Validate() error {
 
 // RecordsPage is the response to a RecordsRequest.
 type RecordsPage struct {
+	TopicID string   `json:"topic_id"`
 	Records []Record `json:"records"`
 	// Rest lists the ranges that remain to be read in the same direction. It is empty at the end.
 	Rest []Range `json:"rest"`
@@ -85,7 +102,21 @@ type RecordsPage struct {
 	// last one.
 	Limited bool `json:"limited"`
 	// Problem says why the scan could not continue.
-	Problem string `json:"problem,omitempty"`
+	Problem    string     `json:"problem,omitempty"`
+	Unsearched Unsearched `json:"unsearched,omitzero"`
+}
+
+// Unsearched counts the records that may match a filter but are omitted, because they could not be decoded or are too large.
+type Unsearched struct {
+	Records int `json:"records"`
+	// Reason applies to the first of those records.
+	Reason string `json:"reason"`
+}
+
+// Add adds the count of another page.
+func (u *Unsearched) Add(other Unsearched) {
+	u.Records += other.Records
+	u.Reason = cmp.Or(u.Reason, other.Reason)
 }
 
 // Export is the result of a search, as a file for `cpnode topic produce --input-format json`.
@@ -93,10 +124,11 @@ type Export struct {
 	// Lines has a JSON object for each record, in offset order within each partition.
 	Lines   string `json:"lines"`
 	Records int    `json:"records"`
-	// Aborted counts the records of aborted transactions, which are omitted. Pending counts the exported records whose transactions
-	// may still be aborted.
-	Aborted int `json:"aborted"`
-	Pending int `json:"pending"`
+	// Only committed records are exported. Aborted counts the records of aborted transactions, and Pending counts the records whose
+	// transactions may still be open.
+	Aborted    int        `json:"aborted"`
+	Pending    int        `json:"pending"`
+	Unsearched Unsearched `json:"unsearched,omitzero"`
 	// Incomplete explains why the export ends before the search does, or is empty.
 	Incomplete string `json:"incomplete,omitempty"`
 }

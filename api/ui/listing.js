@@ -1,12 +1,15 @@
 // @ts-check
 // The records that one search has loaded so far, and where it goes on.
-/** @import {KafkaRecord, Range, RecordsPage} from './types.js' */
+/** @import {KafkaRecord, Range, RecordsPage, Unsearched} from './types.js' */
 /** @import {Format} from './payload.js' */
 import { ask } from './api.js';
 import { Feed } from './feed.js';
 import { Payload } from './payload.js';
 
-/** @typedef {{topic: string, partition?: number, backward: boolean, offset?: number, since?: number, filter: string, field: string}} Search */
+/**
+ * @typedef {{topic: string, partition?: number, backward: boolean, offset?: number, since?: number, until?: number, filter: string,
+ *   field: string}} Search
+ */
 
 const pageRecords = 50, previewBytes = 16 << 10, mostRecords = 500;
 /** The most of a field that the node sends. */
@@ -33,17 +36,30 @@ export class Entry {
   }
 }
 
+/** A placeholder for unreadable offsets is listed, but is no record. @param {Entry[]} entries */
+const countRecords = entries => entries.filter(e => !e.record.problem).length;
+
 export class Listing {
-  /** @type {Entry[]} */
+  /** @type {Entry[]} The most recently loaded of the records that were found. */
   entries = [];
   /** @type {RecordsPage | undefined} The last one in the direction of the search. */
   page;
+  found = 0;
   scanned = 0;
+  /** Counts the offsets that following did not read, because they arrived too quickly. */
+  skipped = 0;
+  /** @type {Unsearched} */
+  unsearched = { records: 0, reason: '' };
+  /** Whether the topic was created again while it was followed. */
+  recreated = false;
   /** Whether another page was asked for. */
   loading = true;
   problem = '';
   /** @type {Range[]} */
   #newer = [];
+  #topicID = '';
+  /** Whether following has dropped older records, which the next page loads again. */
+  #droppedOlder = false;
   feed = new Feed(() => this.#advance(), () => (this.following || this.loading ? 1000 : Infinity));
 
   /** @param {Search} search @param {boolean} following */
@@ -54,12 +70,12 @@ export class Listing {
 
   /** @param {object} more @returns {Promise<RecordsPage>} */
   #read(more) {
-    return ask('records', { ...this.search, limit: pageRecords, field_bytes: previewBytes, ...more });
+    return ask('records', { ...this.search, topic_id: this.#topicID, limit: pageRecords, field_bytes: previewBytes, ...more });
   }
 
   async #advance() {
     if (this.loading) this.#append(await this.#read({ ranges: this.page?.rest }));
-    else if (this.following) this.#prepend(await this.#read({ ranges: this.#newer }));
+    else if (this.following) this.#prepend(await this.#read({ ranges: this.#newer, follow: true }));
     return this;
   }
 
@@ -68,11 +84,24 @@ export class Listing {
     return page.records.map(r => new Entry(r, this.search.filter));
   }
 
+  /** Adds a page to the totals, and returns its entries. @param {RecordsPage} page */
+  #count(page) {
+    const entries = this.#entriesOf(page), { records = 0, reason = '' } = page.unsearched ?? {};
+    this.found += countRecords(entries);
+    this.scanned += page.scanned;
+    this.unsearched = { records: this.unsearched.records + records, reason: this.unsearched.reason || reason };
+    this.#topicID = page.topic_id;
+    return entries;
+  }
+
+  get listed() {
+    return countRecords(this.entries);
+  }
+
   /** @param {RecordsPage} page */
   #append(page) {
     if (!this.page) this.#newer = page.newer;
-    this.entries = [...this.entries, ...this.#entriesOf(page)].slice(-mostRecords);
-    this.scanned += page.scanned;
+    this.entries = [...this.entries, ...this.#count(page)].slice(-mostRecords);
     [this.page, this.loading, this.problem] = [page, false, page.problem ?? ''];
   }
 
@@ -80,13 +109,20 @@ export class Listing {
   #prepend(page) {
     this.problem = page.problem ?? '';
     if (!this.following || page.problem) return;
-    const fresh = this.#entriesOf(page), last = fresh.at(-1);
+    if (page.topic_id !== this.#topicID) this.#forgetDeletedTopic(page);
+    const fresh = this.#count(page), last = fresh.at(-1), all = [...fresh, ...this.entries];
     if (last) last.skipped = page.left;
-    else if (page.left > 0) this.problem = 'Records arrive faster than the filter searches them, so some were skipped.';
-    this.entries = [...fresh, ...this.entries].slice(0, 2 * pageRecords);
-    this.scanned += page.scanned;
+    this.skipped += page.left;
+    this.entries = all.slice(0, 2 * pageRecords);
     this.#newer = page.newer;
-    if (fresh.length > 0) this.#continueBelow();
+    if (all.length > this.entries.length) this.#continueBelow();
+  }
+
+  /** @param {RecordsPage} page of the topic that now has the name */
+  #forgetDeletedTopic(page) {
+    Object.assign(this, { entries: [], found: 0, scanned: 0, skipped: 0, unsearched: { records: 0, reason: '' }, recreated: true });
+    this.page = { ...page, rest: [] };
+    this.#droppedOlder = false;
   }
 
   /** Has the next page begin below the records that are left, since following drops the oldest. */
@@ -95,9 +131,22 @@ export class Listing {
     const ends = new Map(this.#newer.map(r => [r.partition, r.from]));
     for (const { record } of this.entries) ends.set(record.partition, record.offset);
     this.page = { ...this.page, left: NaN, limited: false, rest: Array.from(ends, ([partition, to]) => ({ partition, from: 0, to })) };
+    this.#droppedOlder = true;
+  }
+
+  /** Reduces the totals to the offsets of the listed records, so that the dropped records are not counted twice. */
+  #recount() {
+    /** @param {number[]} numbers */
+    const sum = numbers => numbers.reduce((a, b) => a + b, 0);
+    const offsets = sum(this.#newer.map(r => r.from)) - sum(this.page?.rest.map(r => r.to) ?? []);
+    this.found = this.listed;
+    this.skipped = sum(this.entries.slice(0, -1).map(e => e.skipped));
+    this.scanned = Math.max(offsets - this.skipped, this.found);
+    this.#droppedOlder = false;
   }
 
   loadMore() {
+    if (this.#droppedOlder) this.#recount();
     [this.loading, this.following] = [true, false];
     this.feed.hurry();
   }

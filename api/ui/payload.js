@@ -86,6 +86,8 @@ export class Payload {
   /** @type {Map<Format, [style: string, text: string][]>} */
   #formatted = new Map();
   #match;
+  /** @type {NumberFormat | undefined} The format in which the bytes are the number that the filter has. */
+  #matchingNumber;
 
   /** @param {Field} field @param {string} [filter] to mark */
   constructor({ bytes = '', size, decoded }, filter = '') {
@@ -102,6 +104,8 @@ export class Payload {
     if (this.json) this.formats = ['JSON', 'Hex'];
     if (!this.cut) this.formats.push(...Object.keys(numbers).filter(isNumberFormat).filter(format => numbers[format].size === size));
     this.#match = { at: filter ? lower(this.text ?? '').indexOf(lower(filter)) : -1, length: filter.length };
+    const isSought = (/** @type {NumberFormat} */ format) => filter.trim() !== '' && Number(this.#number(format)) === Number(filter);
+    this.#matchingNumber = this.json ? undefined : this.formats.filter(isNumberFormat).find(isSought);
   }
 
   /** @param {NumberFormat} format */
@@ -110,7 +114,7 @@ export class Payload {
   }
 
   /** Its beginning, or the place where the filter matches. @param {NumberFormat} [number] applies if the size fits @returns {Child} */
-  line(number) {
+  line(number = this.#matchingNumber) {
     if (number && this.formats.includes(number)) return [h('span.kind', number.toLowerCase()), this.#number(number)];
     if (this.json) return this.json.line();
     if (this.size <= 0) return h('i', this.size < 0 ? 'null' : 'empty');

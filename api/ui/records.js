@@ -9,8 +9,9 @@ import { Listing } from './listing.js';
 import { button, denied, empty, labelled, to } from './parts.js';
 import { isNumberFormat } from './payload.js';
 import { recordList } from './record.js';
+import { describeUnsearched } from './transfer.js';
 
-const starts = { newest: 'Newest', oldest: 'Oldest', offset: 'Offset', time: 'Time' };
+const starts = { newest: 'Newest', oldest: 'Oldest', offset: 'Offset', time: 'Time range' };
 /** With more partitions than this, one is typed. The node merges no more. */
 const mostListed = 1000;
 const hourMs = 3_600_000;
@@ -27,7 +28,18 @@ const searchText = (name, value, placeholder) => set(
   h('input'), { type: 'search', name, value, placeholder, maxlength: 256, autocapitalize: 'off', spellcheck: 'false' });
 
 /** @param {Search} search */
-const isFiltered = search => search.filter !== '' || search.field !== '';
+const isFiltered = search => search.filter !== '' || search.field !== '' || !!search.until;
+
+/** @param {string} name @param {number} ms or 0 for an empty field */
+const localTime = (name, ms) => set(
+  h('input'), { type: 'datetime-local', name, step: 1, value: ms ? moment(ms).slice(0, -4).replace(' ', 'T') : '' });
+
+/** What the totals of a listing omit. @param {Listing} listing @returns {string[]} */
+const caveats = ({ unsearched, skipped, recreated }) => [
+  unsearched.records > 0 && describeUnsearched(unsearched),
+  skipped > 0 && `${count(skipped, 'record')} arrived too quickly, and ${skipped === 1 ? 'was' : 'were'} skipped.`,
+  recreated && 'The topic was deleted and created again. These records are from the new topic.',
+].filter(text => typeof text === 'string');
 
 export class RecordsPanel {
   #query;
@@ -59,6 +71,7 @@ export class RecordsPanel {
       topic: this.#get('name'), filter: this.#get('filter'), field: this.#get('field').trim(), backward: this.#start === 'newest',
       partition: this.#get('partition') ? this.#number('partition') : undefined,
       offset: this.#start === 'offset' ? this.#number('offset') : 0, since: this.#start === 'time' ? this.#number('time') : 0,
+      until: this.#start === 'time' ? this.#number('until') : 0,
     };
   }
 
@@ -71,6 +84,7 @@ export class RecordsPanel {
   #restart(form, following) {
     const chosen = Object.fromEntries(Array.from(new FormData(form), ([name, value]) => [name, String(value)]));
     if (chosen.start === 'time') chosen.time = String(Date.parse(chosen.time) || Date.now() - hourMs);
+    chosen.until = chosen.start === 'time' ? String(Date.parse(chosen.until) || '') : '';
     const kept = ['name', 'key_format', 'value_format'].map(name => [name, this.#get(name)]);
     this.#query = new URLSearchParams([...kept, ...Object.entries(chosen)].filter(([, value]) => value));
     this.#saveQuery();
@@ -139,9 +153,10 @@ export class RecordsPanel {
 
   #startField() {
     if (this.#start === 'offset') return h('div', labelled('Offset', wholeNumber('offset', this.#get('offset') || '0')));
-    const value = moment(this.#number('time')).slice(0, -4).replace(' ', 'T');
+    if (this.#start !== 'time') return h('span.none');
+    const from = this.#number('time'), until = this.#number('until');
     // Another tag, or typed text would stay when an offset takes its place.
-    return this.#start === 'time' ? h('p', labelled(`Time (${zone(this.#number('time'))})`, set(h('input'), { type: 'datetime-local', name: 'time', step: 1, value }))) : h('span.none');
+    return h('p.times', labelled(`From (${zone(from)})`, localTime('time', from)), labelled(`Until (${zone(until || from)})`, localTime('until', until)));
   }
 
   /** @param {number} partitions */
@@ -157,9 +172,10 @@ export class RecordsPanel {
 
   /** What was found, and where it goes on. @returns {Child} */
   #foot() {
-    const { page, scanned, entries, loading, following, search } = this.listing, older = search.backward ? 'older' : 'newer';
+    const { page, found, listed, scanned, loading, following, search } = this.listing, older = search.backward ? 'older' : 'newer';
     if (!page) return false;
-    const shown = isFiltered(search) ? `${count(entries.length, 'match', 'matches')} in ${count(scanned, 'record')} searched` : count(entries.length, 'record');
+    const total = isFiltered(search) ? `${count(found, 'match', 'matches')} in ${count(scanned, 'record')} searched` : count(found, 'record');
+    const shown = listed < found ? `${total} (the last ${exact(listed)} are listed)` : total;
     if (following) return h('div.foot', h('p.note', `${shown}. New ones appear at the top.`));
     if (page.rest.length === 0) return h('div.foot', h('p.note', `${shown}. There are no ${older} ones.`));
     return h('div.foot', h('p.note', shown, page.left >= 0 && `, ${exact(page.left)} ${older} ones left`, '.',
@@ -169,13 +185,15 @@ export class RecordsPanel {
 
   /** @param {boolean} mayResend @returns {Child} */
   #list(mayResend) {
-    const { feed: { error }, page, entries, search, problem } = this.listing, trouble = error?.message ?? problem;
+    const { feed: { error }, page, entries, search, problem, unsearched, skipped } = this.listing, trouble = error?.message ?? problem;
     if (error?.status === 403) return denied(error, `--allow read --topic ${search.topic}`);
     if (!page) return empty(error ? capital(error.message) : 'Loading…');
     let none = isFiltered(search) ? 'No matching records' : 'No records';
     if (page.rest.length > 0) none += ' so far';
+    else if (unsearched.records + skipped > 0) none += ' among those that were searched';
+    const notes = [...trouble ? [capital(trouble)] : [], ...caveats(this.listing)].map(text => h('p.caveat', text));
     const numbers = { key: this.#numberFormat('key'), value: this.#numberFormat('value') };
-    return [h('div', trouble && h('p.caveat', capital(trouble))), entries.length > 0 ? recordList(entries, numbers, mayResend) : empty(`${none}.`), this.#foot()];
+    return [h('div', notes), entries.length > 0 ? recordList(entries, numbers, mayResend) : empty(`${none}.`), this.#foot()];
   }
 
   /** @param {number} partitions @param {boolean} mayResend */

@@ -1,7 +1,7 @@
 // @ts-check
 // The forms that export the records of a search, and resend one record. The node reads the records again, so none is truncated.
 /** @import {Entry, Search} from './listing.js' */
-/** @import {Export, Form} from './types.js' */
+/** @import {Export, Form, Unsearched} from './types.js' */
 import { exportRecords } from './api.js';
 import { h, set } from './dom.js';
 import { checkbox, field, input } from './fields.js';
@@ -43,19 +43,23 @@ function download(file, text) {
   setTimeout(() => URL.revokeObjectURL(href), downloadMs);
 }
 
+/** @param {Unsearched} u */
+export const describeUnsearched = u => `${count(u.records, 'record')} could not be searched completely, so matches may be missing: ${u.reason.replace(/\.$/, '')}.`;
+
 /** @param {Export} e @param {string} file */
 const describeExport = (e, file) => [
   e.records > 0 ? `Exported ${count(e.records, 'record')} to ${file}.` : 'No records were exported.',
   e.incomplete && `The export is incomplete, because ${e.incomplete}.`,
   e.aborted > 0 && `It omits ${count(e.aborted, 'aborted record')}.`,
-  e.pending > 0 && `It includes ${count(e.pending, 'record')} whose transaction may still be aborted.`,
+  e.pending > 0 && `It omits ${count(e.pending, 'record')} whose transaction may still be open.`,
+  e.unsearched && describeUnsearched(e.unsearched),
 ].filter(Boolean).join(' ');
 
 /** @param {Search} search @returns {Form} */
 export const exportSearch = search => ({
   action: 'export', title: ['Export records of ', name(search.topic)], verb: 'Export records', input: () => search,
   fields: [
-    h('p', 'This downloads the records of the current search as JSON lines, including those that are not shown yet. ',
+    h('p', 'This downloads the committed records of the current search as JSON lines, including those that are not shown yet. ',
       'An export ends after 10,000 records, 16 MiB or 20 s of searching.'),
     h('p.note', prose('`cpnode topic produce TOPIC --input-format json` reads the file. For more records, use `cpnode topic consume -o json`.')),
   ],

@@ -67,15 +67,16 @@
  * @typedef {{versions: number[], compatibility: string, shown: SchemaVersion, against: SchemaVersion | null}} SchemaSubject
  * @typedef {{partition: number, offset: number, last_offset: number, timestamp: number, kind?: string, problem?: string, key: Field,
  *   value: Field, headers?: {key: Field, value: Field}[], header_count: number, codec: string, producer_id: string}} KafkaRecord
- * @typedef {{records: KafkaRecord[], rest: Range[], newer: Range[], scanned: number, left: number, limited: boolean,
- *   problem?: string}} RecordsPage
+ * @typedef {{records: number, reason: string}} Unsearched
+ * @typedef {{topic_id: string, records: KafkaRecord[], rest: Range[], newer: Range[], scanned: number, left: number, limited: boolean,
+ *   problem?: string, unsearched?: Unsearched}} RecordsPage
  * @typedef {{type: string, state: string, protocol_type: string, assignor: string, epoch: number, broker_id: number, member_count: number,
  *   members: {id: string, instance_id: string, client_id: string, client_host: string,
  *   assigned: {topic: string, partitions: number[]}[],
  *   tasks?: Record<'active' | 'standby', {subtopology: string, partitions: number[]}[]>}[],
  *   not_ready?: string, dead_letters?: DeadLetters}} Membership
  * @typedef {{topic: string, waiting: number, problem?: string}} DeadLetters
- * @typedef {{lines: string, records: number, aborted: number, pending: number, incomplete?: string}} Export
+ * @typedef {{lines: string, records: number, aborted: number, pending: number, unsearched?: Unsearched, incomplete?: string}} Export
  * @typedef {{count: number, failed: number, micros: number}} Requests
  * @typedef {{ms: number, produced_bytes: number, inline_bytes: number, fetched_bytes: number, put: Requests, get: Requests,
  *   list: Requests, delete: Requests}} Counts

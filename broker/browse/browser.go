@@ -4,7 +4,8 @@
 //	browser.go  the bounds of a request, and where it begins
 //	scan.go     merges the partitions, and reads only those whose records may come next
 //	stream.go   one partition: its rows, and what is left of it
-//	decode.go   turns a row into records; schema_filter.go searches those with a schema
+//	decode.go   turns a row into records; decoded_filter.go searches whole records
+//	filter.go   whether a whole record matches; field_filter.go follows a path in its JSON, and number.go compares numbers
 package browse
 
 import (
@@ -33,9 +34,12 @@ type budget struct {
 	decoded    int64 // bytes after decompression
 	held       int64 // bytes of records that wait for their turn
 	time       time.Duration
+	searchTime time.Duration // for searching whole records, which may wait for the registry
 }
 
-var defaultBudget = budget{rows: 8192, gets: 256, read: 64 << 20, decoded: 128 << 20, held: 16 << 20, time: 2 * time.Second}
+var defaultBudget = budget{
+	rows: 8192, gets: 256, read: 64 << 20, decoded: 128 << 20, held: 16 << 20, time: 2 * time.Second, searchTime: 2 * time.Second,
+}
 
 // Browser is safe for concurrent use.
 type Browser struct {
@@ -65,10 +69,11 @@ func (b *Browser) Records(ctx context.Context, r *console.RecordsRequest) (*cons
 		return nil, ops.Errorf(ops.Overloaded, "this node is busy reading records for other requests; try again")
 	}
 	text := r.Filter
-	if r.Field != "" { // decodedMatches alone selects the records
+	if r.Field != "" { // searchWhole alone selects the records
 		text = ""
 	}
 	s := &scan{Browser: b, request: r, left: b.budget, began: time.Now(), previewer: recordbatch.NewPreviewer(r.FieldBytes, text)}
+	s.filter = newFilter(r)
 	if err := b.state(s.open); err != nil {
 		return nil, err
 	}
@@ -84,6 +89,7 @@ func (s *scan) open(tx *store.ReadTx) error {
 	if !ok {
 		return ops.Errorf(ops.InvalidRequest, "topic: %q does not exist", s.request.Topic)
 	}
+	s.page.TopicID = id.String()
 	ranges, err := s.ranges(tx, id)
 	for _, r := range ranges {
 		if err == nil {
@@ -93,12 +99,36 @@ func (s *scan) open(tx *store.ReadTx) error {
 	return err
 }
 
-func (s *scan) ranges(tx *store.ReadTx, id store.TopicID) (all []console.Range, err error) {
+// ranges returns the offsets that the request covers in each partition.
+func (s *scan) ranges(tx *store.ReadTx, id store.TopicID) ([]console.Range, error) {
 	r := s.request
+	isRecreated := r.TopicID != "" && r.TopicID != id.String()
 	switch {
-	case len(r.Ranges) > 0:
+	case isRecreated && !r.Follow:
+		return nil, ops.Errorf(ops.InvalidRequest, "topic: %q was deleted and created again; repeat the search", r.Topic)
+	case len(r.Ranges) > 0 && !r.Follow:
 		return r.Ranges, nil
-	case r.Partition != nil:
+	}
+	all, err := s.wholePartitions(tx, id)
+	if isRecreated {
+		return all, err
+	}
+	known := map[int32]console.Range{}
+	for _, newer := range r.Ranges {
+		known[newer.Partition] = newer
+	}
+	for i := range all {
+		if newer, isKnown := known[all[i].Partition]; isKnown {
+			all[i] = newer
+		}
+	}
+	return all, err
+}
+
+// wholePartitions returns a range from the request's offset to the end of the log, for each selected partition.
+func (s *scan) wholePartitions(tx *store.ReadTx, id store.TopicID) (all []console.Range, err error) {
+	r := s.request
+	if r.Partition != nil {
 		return []console.Range{{Partition: *r.Partition, From: r.Offset, To: -1}}, nil
 	}
 	err = tx.LogsOfTopic(id, -1, func(k store.LogKey, l *store.Log) (bool, error) {

@@ -2,7 +2,7 @@ package browse
 
 import (
 	"bytes"
-	"context"
+	"cmp"
 	"errors"
 	"slices"
 
@@ -21,16 +21,17 @@ var (
 	errTruncated = errors.New("the object is truncated")
 )
 
-// part is a record batch of a row, or the offsets of it that cannot be read.
+// part is the offsets from first to last of a row: some records of one record batch, or offsets that cannot be read.
 type part struct {
 	row         *row
 	batch       recordbatch.Batch
+	baseOffset  int64 // of batch
 	first, last int64
 	err         error
 }
 
 // decodeRows goes through the rows until the partition alone could fill the page.
-func (s *scan) decodeRows(ctx context.Context, one *stream, rows []*row) {
+func (s *scan) decodeRows(one *stream, rows []*row) {
 	for _, r := range rows {
 		if errors.Is(r.err, errStore) || errors.Is(r.err, errNoStore) { // unlike damage, it may pass, so nothing is skipped
 			s.page.Limited = true
@@ -38,16 +39,14 @@ func (s *scan) decodeRows(ctx context.Context, one *stream, rows []*row) {
 			return
 		}
 		parts := partsOf(r, one.unread)
+		if s.filter != nil {
+			parts = splitParts(parts, one.unread)
+		}
 		if one.backward {
 			slices.Reverse(parts)
 		}
 		for _, p := range parts {
 			if len(one.found) >= s.wanted() || s.spent() {
-				return
-			}
-			s.previewer.Also = s.decodedMatches(ctx, one, p)
-			if ctx.Err() != nil {
-				s.page.Limited = true
 				return
 			}
 			s.decode(one, p)
@@ -68,7 +67,7 @@ func partsOf(r *row, in console.Range) (parts []part) {
 	case err == nil:
 		err = read.EachBatch(&r.FoundBatch, r.content, next, func(b recordbatch.Batch, offset int64) bool {
 			next = offset + int64(b.LastDelta()) + 1
-			parts = append(parts, part{row: r, batch: b, first: offset, last: next - 1})
+			parts = append(parts, part{row: r, batch: b, baseOffset: offset, first: offset, last: next - 1})
 			return next < end
 		})
 	}
@@ -81,20 +80,29 @@ func partsOf(r *row, in console.Range) (parts []part) {
 // decode adds the records of a part to its stream, as many as the page can take.
 func (s *scan) decode(one *stream, p part) {
 	room := s.wanted() - len(one.found)
-	var records []console.Record
-	if p.batch != nil {
-		records, p.err = s.matches(one, p, room)
-	}
 	first := max(p.first, one.unread.From)
 	last := min(p.last, one.unread.To-1)
+	var records []console.Record
+	var unsearched []unsearchedRecord
+	if p.batch != nil {
+		s.previewer.Also, unsearched = s.searchWhole(p, first, last+1)
+		records, p.err = s.matches(one, p, first, last+1, room)
+	}
 	switch {
 	case p.err != nil:
 		records = []console.Record{{Partition: one.log.Partition, Offset: first, LastOffset: last, Timestamp: p.row.timestamp(),
 			Kind: console.KindUnreadable, Problem: p.err.Error()}}
-	case len(records) == room: // the batch may have more
+	case len(records) == room && one.backward: // the batch may have more
 		first = records[0].Offset
+	case len(records) == room:
 		last = records[room-1].Offset
 	}
+	// A record that is listed needs no warning, as when the previewer found the text in bytes that could not be decoded.
+	unsearched = slices.DeleteFunc(unsearched, func(u unsearchedRecord) bool {
+		_, isListed := slices.BinarySearchFunc(records, u.offset, compareOffset)
+		return isListed || p.err != nil || u.offset < first || u.offset > last
+	})
+	one.unsearched = append(one.unsearched, unsearched...)
 	if one.backward {
 		slices.Reverse(records)
 	}
@@ -102,20 +110,17 @@ func (s *scan) decode(one *stream, p part) {
 	one.found = append(one.found, records...)
 }
 
-// matches returns the first or the last matching records of a batch, by offset.
-func (s *scan) matches(one *stream, p part, room int) (records []console.Record, err error) {
+func compareOffset(r console.Record, offset int64) int { return cmp.Compare(r.Offset, offset) }
+
+// matches returns the first or the last matching records among the offsets [from, to) of a batch, by offset.
+func (s *scan) matches(one *stream, p part, from, to int64, room int) (records []console.Record, err error) {
 	if p.batch.IsControl() && s.request.Filter+s.request.Field != "" {
 		return nil, nil
 	}
-	from := one.unread.From
 	each := func(fn func(*recordbatch.Preview) bool) error {
-		return s.previewer.Each(p.batch, p.first, from, one.unread.To, func(r *recordbatch.Preview) bool {
-			if p.row.TimestampType == 1 {
-				r.Timestamp = p.row.LogAppendTimestamp
-			}
-			isEarly := s.request.Since > 0 && r.Timestamp < s.request.Since
+		return s.eachInTimeRange(s.previewer, p, from, to, func(r *recordbatch.Preview) bool {
 			lacksField := s.request.Field != "" && !s.previewer.Also[r.Offset]
-			return isEarly || lacksField || fn(r)
+			return lacksField || fn(r)
 		})
 	}
 	if one.backward && int(p.batch.Count()) > room { // a first pass finds where the last ones begin, and copies nothing
@@ -136,6 +141,18 @@ func (s *scan) matches(one *stream, p part, room int) (records []console.Record,
 		return len(records) < room
 	})
 	return records, err
+}
+
+// eachInTimeRange is previewer.Each for the records whose timestamps are in the request's time range.
+func (s *scan) eachInTimeRange(previewer *recordbatch.Previewer, p part, from, to int64, fn func(*recordbatch.Preview) bool) error {
+	return previewer.Each(p.batch, p.baseOffset, from, to, func(r *recordbatch.Preview) bool {
+		if p.row.TimestampType == 1 {
+			r.Timestamp = p.row.LogAppendTimestamp
+		}
+		isEarly := s.request.Since > 0 && r.Timestamp < s.request.Since
+		isLate := s.request.Until > 0 && r.Timestamp >= s.request.Until
+		return isEarly || isLate || fn(r)
+	})
 }
 
 // copyRecord takes the size of the copy from budget.

@@ -2,22 +2,29 @@ package browse
 
 import (
 	"bytes"
-	"context"
 	"slices"
+	"time"
 
 	"github.com/cpnode/cpnode/api/console"
 	"github.com/cpnode/cpnode/internal/kafka/recordbatch"
 )
 
-// The page shows a record with a schema as JSON, in which numbers and symbols are text that its bytes do not contain. So the
-// filter also searches that JSON. A filter by field needs the JSON of every record.
+// The previewer finds text in the stored bytes of a record. The page also shows a record with a schema as JSON, and a record of Kafka's
+// numeric serializers as a number, and the stored bytes contain neither text. A filter by field needs the JSON of every record. For those
+// matches, the scan first reads each part with whole records, whatever size the page truncates them to.
 
 const (
-	// A batch is decoded in portions of at most so many records and bytes.
+	// Records are decoded in portions of at most so many records and bytes.
 	portionRecords, portionBytes = 2000, 4 << 20
 	// schemaIDSuffix ends the names of the headers that can carry a schema's id.
 	schemaIDSuffix = "_schema_id"
 )
+
+// unsearchedRecord is a record that may match the filter.
+type unsearchedRecord struct {
+	offset int64
+	reason string
+}
 
 // mayHaveSchema is a cheap test: a field with a schema begins with the version of its frame, unless a header has that.
 func mayHaveSchema(r *recordbatch.Preview) bool {
@@ -27,47 +34,62 @@ func mayHaveSchema(r *recordbatch.Preview) bool {
 	return isFramed(r.Key) || isFramed(r.Value) || slices.ContainsFunc(r.Headers, namesSchema)
 }
 
-// decodedMatches returns the unread offsets of a part whose records match once they are decoded. It is incomplete if ctx has ended.
-func (s *scan) decodedMatches(ctx context.Context, one *stream, p part) map[int64]bool {
-	searchesSchemas := s.request.Filter != "" && s.request.Decode != nil
-	needsDecoding := searchesSchemas || s.request.Field != ""
-	if !needsDecoding || p.batch == nil || p.batch.IsControl() {
-		return nil
+// splitParts divides each record batch into parts of about portionRecords, and omits the parts outside of a range. The scan checks its
+// budget between parts, so it can stop within a large batch while the registry is slow.
+func splitParts(parts []part, in console.Range) (split []part) {
+	for _, p := range parts {
+		if p.batch == nil {
+			split = append(split, p)
+			continue
+		}
+		count := int64(p.batch.Count())/portionRecords + 1
+		offsets := (p.last-p.first)/count + 1
+		for first := p.first; first <= p.last; first += offsets {
+			smaller := p
+			smaller.first = first
+			smaller.last = min(first+offsets-1, p.last)
+			if smaller.last >= in.From && smaller.first < in.To {
+				split = append(split, smaller)
+			}
+		}
 	}
-	found := map[int64]bool{}
-	for from, more := one.unread.From, true; more && ctx.Err() == nil; {
-		var portion console.RecordsPage
-		portion.Records, more = s.nextPortion(p, from, one.unread.To)
-		if len(portion.Records) == 0 {
-			break
+	return split
+}
+
+// searchWhole applies the filter to the whole records at the offsets [from, to) of a part.
+func (s *scan) searchWhole(p part, from, to int64) (matches map[int64]bool, unsearched []unsearchedRecord) {
+	if s.filter == nil || p.batch.IsControl() {
+		return nil, nil
+	}
+	began := time.Now()
+	defer func() { s.left.searchTime -= time.Since(began) }()
+	matches = map[int64]bool{}
+	for more := true; more; {
+		var portion []console.Record
+		portion, more = s.nextPortion(p, from, to)
+		if s.request.Decode != nil && len(portion) > 0 {
+			// Decode may wait for the registry, which is not allowed while the batch is being read.
+			s.request.Decode(portion, console.WholeFieldBytes)
 		}
-		if s.request.Decode != nil {
-			s.request.Decode(&portion) // it may wait for the registry, which is not allowed while the batch is being read
-		}
-		for _, r := range portion.Records {
-			if s.matchesDecoded(&r) {
-				found[r.Offset] = true
+		for i := range portion {
+			r := &portion[i]
+			if s.filter.matches(r) {
+				matches[r.Offset] = true
+			} else if reason := s.filter.whyUnsearched(r); reason != "" {
+				unsearched = append(unsearched, unsearchedRecord{r.Offset, reason})
 			}
 			from = r.Offset + 1
 		}
 	}
-	return found
+	return matches, unsearched
 }
 
-func (s *scan) matchesDecoded(r *console.Record) bool {
-	if s.request.Field != "" {
-		return hasField(r, s.request.Field, s.request.Filter)
-	}
-	contains := func(f console.Field) bool { return f.Decoded != nil && s.previewer.Matches(f.Decoded.JSON.Bytes) }
-	return contains(r.Key) || contains(r.Value)
-}
-
-// nextPortion copies the next records that have to be decoded.
+// nextPortion copies the next records that the filter needs.
 func (s *scan) nextPortion(p part, from, to int64) (records []console.Record, more bool) {
 	left := int64(portionBytes)
-	all := recordbatch.NewPreviewer(s.request.FieldBytes, "")
-	_ = all.Each(p.batch, p.first, from, to, func(r *recordbatch.Preview) bool { // the search of the bytes reports damage
-		if s.request.Field != "" || mayHaveSchema(r) {
+	// An error is not lost, because the search of the stored bytes reports a corrupt batch.
+	_ = s.eachInTimeRange(s.filter.whole, p, from, to, func(r *recordbatch.Preview) bool {
+		if s.filter.needs(r) {
 			records = append(records, copyRecord(p, r, &left))
 		}
 		more = len(records) == portionRecords || left <= 0

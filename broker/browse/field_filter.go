@@ -10,28 +10,9 @@ import (
 	"github.com/cpnode/cpnode/api/console"
 )
 
-// hasField reports whether a record has the field of console.RecordsRequest.Field with the wanted text. Any value matches an
-// empty text.
-func hasField(r *console.Record, field, wanted string) bool {
-	part, path, _ := strings.Cut(field, ".")
-	switch part {
-	case "key":
-		return partHas(r.Key, path, wanted)
-	case "value":
-		return partHas(r.Value, path, wanted)
-	case "header":
-		return slices.ContainsFunc(r.Headers, func(h console.Header) bool {
-			return string(h.Key.Bytes) == path && partHas(h.Value, "", wanted)
-		})
-	}
-	return partHas(r.Value, field, wanted)
-}
-
-// partHas looks at a path in the JSON of a key, a value or a header. The empty path is the part itself, which need not be JSON.
+// partHas looks at a path in the JSON of a key, a value or a header. The empty path is the part itself, which need not be JSON. Any
+// value matches an empty text.
 func partHas(part console.Field, path, wanted string) bool {
-	if part.Decoded != nil && part.Decoded.Problem == "" {
-		part = part.Decoded.JSON
-	}
 	if part.Size < 0 {
 		return path == "" && wanted == "null"
 	}

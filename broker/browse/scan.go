@@ -35,6 +35,7 @@ type scan struct {
 	request   *console.RecordsRequest
 	streams   []*stream
 	previewer *recordbatch.Previewer
+	filter    *filter // nil if the previewer alone finds all matches
 	left      budget
 	began     time.Time
 	page      console.RecordsPage
@@ -102,13 +103,15 @@ func (s *scan) readAheadOf(ctx context.Context, first *stream) (bool, error) {
 	}
 	s.load(ctx, slices.Concat(rows...))
 	for i := range rows {
-		s.decodeRows(ctx, due[i], rows[i])
+		s.decodeRows(due[i], rows[i])
 	}
 	s.page.Limited = s.page.Limited || len(rows[0]) == 0
 	return true, nil
 }
 
-func (s *scan) spent() bool { return s.previewer.Decoded >= s.left.decoded || s.left.held <= 0 }
+func (s *scan) spent() bool {
+	return s.previewer.Decoded >= s.left.decoded || s.left.held <= 0 || s.left.searchTime <= 0
+}
 
 // due returns those partitions, the most urgent first. The state has only the largest timestamp of a row: that spares reads
 // on the way back, but on the way forward any row may begin with the next record.
@@ -224,6 +227,7 @@ func (s *scan) summarize() {
 			s.page.Rest = append(s.page.Rest, rest)
 		}
 		s.page.Newer = append(s.page.Newer, console.Range{Partition: rest.Partition, From: one.end, To: -1})
+		s.page.Unsearched.Add(one.unsearchedOutside(rest))
 		s.page.Left += rest.To - rest.From
 		s.page.Scanned += one.asked.To - one.asked.From - (rest.To - rest.From)
 	}

@@ -18,6 +18,8 @@ type stream struct {
 	peeked bool
 	// found are the records that wait for their turn, in the order of the scan.
 	found []console.Record
+	// unsearched are the decoded records for which the filter has no result.
+	unsearched []unsearchedRecord
 	// reached is the timestamp of the last record that was taken from found.
 	reached int64
 	// leastRows is how many rows the last round took, even if fewer had enough offsets.
@@ -67,6 +69,16 @@ func (s *stream) rest() console.Range {
 		r.From = s.found[0].Offset
 	}
 	return r
+}
+
+// unsearchedOutside counts the unsearched records, except those that the next page covers again.
+func (s *stream) unsearchedOutside(rest console.Range) (count console.Unsearched) {
+	for _, r := range s.unsearched {
+		if r.offset < rest.From || r.offset >= rest.To {
+			count.Add(console.Unsearched{Records: 1, Reason: r.reason})
+		}
+	}
+	return count
 }
 
 // find returns the first row of a range in the order of the scan; nil if retention has deleted it.

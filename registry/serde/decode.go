@@ -149,12 +149,19 @@ func (c *Client) Fetch(ctx context.Context, subject string, id int, guid string)
 	if err == nil {
 		schema, _, err = c.parse(ctx, found.Schema)
 	}
-	response, _ := errors.AsType[*sr.ResponseError](err)
 	_, isInvalid := errors.AsType[invalidSchema](err)
-	if isInvalid || (response != nil && response.ErrorCode/100 == http.StatusNotFound) {
+	if isInvalid || IsUnknownSchema(err) {
 		return nil, fmt.Errorf("%w: %w", ErrUnusable, err)
 	}
 	return schema, Explain(err)
+}
+
+// IsUnknownSchema reports whether an error means that the registry does not have the requested schema.
+func IsUnknownSchema(err error) bool {
+	if response, ok := errors.AsType[*sr.ResponseError](err); ok {
+		return response.ErrorCode/100 == http.StatusNotFound
+	}
+	return errors.Is(err, errNotListed)
 }
 
 func (c *Client) fetch(ctx context.Context, key schemaKey) (*entry, error) {

@@ -6,8 +6,8 @@ import (
 )
 
 const (
-	// maxPreviewHeaders are kept of a record.
-	maxPreviewHeaders = 100
+	// headerOverhead is what a header counts besides its bytes. It bounds the number of empty headers in a preview.
+	headerOverhead = 64
 	// searchStep bounds the bytes that are searched at once.
 	searchStep = 32 << 10
 )
@@ -93,7 +93,7 @@ func (p *Previewer) readFields(r *reader, end int64) {
 	record.HeaderCount = r.number(varint)
 	full := len(p.kept) + p.keep
 	for i := int64(0); i < record.HeaderCount && r.err == nil; i++ {
-		shown := i < maxPreviewHeaders && len(p.kept) < full
+		shown := len(p.kept) < full
 		if !shown && p.found && r.position() <= end { // there may be millions more
 			r.skip(end - r.position())
 			break
@@ -105,6 +105,7 @@ func (p *Previewer) readFields(r *reader, end int64) {
 		value := p.readField(r, end, full-len(p.kept))
 		if shown {
 			record.Headers = append(record.Headers, [2]Head{key, value})
+			full -= headerOverhead
 		}
 	}
 	if record.HeaderCount < 0 || r.position() != end {

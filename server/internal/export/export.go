@@ -22,8 +22,6 @@ import (
 const (
 	maxRecords = 10_000
 	maxBytes   = 16 << 20
-	// maxFieldBytes bounds a record's key, its value, and all of its headers together.
-	maxFieldBytes = 4 << 20
 	// searchTime is checked between pages, each of which has its own timeout.
 	searchTime = 20 * time.Second
 )
@@ -50,7 +48,7 @@ func (e *Exporter) Export(ctx context.Context, r *console.RecordsRequest, partit
 		return nil, ops.Errorf(ops.Overloaded, "this node is running another export; try again in a few seconds")
 	}
 	r.Limit = console.MaxRecords
-	r.FieldBytes = maxFieldBytes
+	r.FieldBytes = console.WholeFieldBytes
 	f := &file{topic: r.Topic, partitions: partitions}
 	for began := time.Now(); f.Incomplete == ""; {
 		page, err := e.read(ctx, r)
@@ -58,7 +56,7 @@ func (e *Exporter) Export(ctx context.Context, r *console.RecordsRequest, partit
 			return nil, err
 		}
 		if r.Decode != nil {
-			r.Decode(page)
+			r.Decode(page.Records, r.FieldBytes)
 		}
 		f.addPage(page)
 		// Rest holds the offset ranges that remain to be searched.
@@ -69,6 +67,7 @@ func (e *Exporter) Export(ctx context.Context, r *console.RecordsRequest, partit
 			f.Incomplete = fmt.Sprintf("the search was stopped after %s", searchTime)
 		}
 		r.Ranges = page.Rest
+		r.TopicID = page.TopicID
 	}
 	if r.Backward { // a copy must keep the order of each partition
 		slices.Reverse(f.lines)
@@ -92,10 +91,12 @@ type file struct {
 func (f *file) addPage(page *console.RecordsPage) {
 	for i := 0; i < len(page.Records) && f.Incomplete == ""; i++ {
 		switch r := &page.Records[i]; r.Kind {
-		// Transaction markers are skipped. Records of aborted transactions are only counted.
+		// Transaction markers are skipped. Records that are not committed are only counted, because a copy of them would be committed.
 		case console.KindCommit, console.KindAbort:
 		case console.KindAborted:
 			f.Aborted++
+		case console.KindUnstable:
+			f.Pending++
 		case console.KindUnreadable:
 			f.Incomplete = fmt.Sprintf("offset %d of partition %d is unreadable: %s", r.Offset, r.Partition, r.Problem)
 		default:
@@ -105,6 +106,7 @@ func (f *file) addPage(page *console.RecordsPage) {
 	if f.Incomplete == "" {
 		f.Incomplete = page.Problem
 	}
+	f.Unsearched.Add(page.Unsearched)
 }
 
 // add appends a record as a JSON line. The result is "" on success, and otherwise the reason why the record was not added.
@@ -125,10 +127,6 @@ func (f *file) add(r *console.Record) string {
 	}
 	f.size += len(line)
 	f.lines = append(f.lines, line)
-	// A transactional record at or above the last stable offset may belong to a transaction that is still open.
-	if r.Kind == console.KindUnstable {
-		f.Pending++
-	}
 	return ""
 }
 

@@ -34,6 +34,7 @@ var stories = []struct {
 	newScene func(binary, dir string) scene
 }{
 	{"story.js", func(binary, dir string) scene { return newStage(binary, dir) }},
+	{"search.js", newSearchScene},
 }
 
 func main() { command.Main("browser", run) }

@@ -278,7 +278,7 @@ await tell({
     await page.getByText('Load newer').click();
     await sees('.foot', /^100 records/);
     assert.deepEqual(await offsets(), Array.from({ length: 100 }, (_, i) => 7 + i));
-    await page.getByLabel('Start at').selectOption('Time');
+    await page.getByLabel('Start at').selectOption('Time range');
     await sees('.record:nth-child(2) .offset', /^0$/);
     await search('KETTLE');
     await sees('.foot', /matches in [\d,]+ records searched/);

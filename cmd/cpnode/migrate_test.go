@@ -67,11 +67,12 @@ func TestMigrateVerbs(t *testing.T) {
 		{exitOK, "", "migrate switch t-o*" + here, "(?s)have no copy, so they stay there: t-other;.*switched t-orders"},
 		{exitFailed, "", "migrate switch t-orders --cancel" + here, "too late"},
 		{exitOK, "", "migrate revert t-spare --cancel" + here, "stays here"},
+		{exitOK, "", "migrate revert t-spare --cancel -o json" + here, `"canceled": \[\s+"t-spare"`},
 		{exitOK, "", "migrate start t-other" + here, "copying"},
 		{exitOK, "", "migrate verify t-other" + here, "0 records equal"},
 		{exitFailed, "", "migrate revert t-other t-none" + here, "is not being migrated"},
 		{exitOK, "", "migrate revert t-other t-s*" + here, "reverted t-other.*\nreverted t-spare"},
-		{exitOK, "", "migrate revert t-s*" + here, "reverted t-spare"},
+		{exitOK, "", "migrate revert t-s* -o json" + here, `"reverted": \[\s+"t-spare"`},
 		{exitOK, "", "migrate start t-spare --no-wait" + here, "copying"},
 		{exitOK, "y\n", "migrate revert t-spare --force" + here, "reverted t-spare"},
 		{exitOK, "", "acl add reader --deny describe --cluster" + source.admin, "added"},
@@ -94,7 +95,7 @@ func TestMigrateVerbs(t *testing.T) {
 		{exitOK, "y\n", "migrate revert-group g-back" + here, "continues at the source, in 1 partition"},
 		{exitOK, "", "group describe g-back" + source.admin, `t-spare +0 +1 +1 +0 `},
 		{exitOK, "y\n", "migrate switch t-spare --force" + here, "switched t-spare"},
-		{exitOK, "", "migrate finish t-spare --force" + here, "finished"},
+		{exitOK, "", "migrate finish t-spare --force -o json" + here, `"finished": \[\s+"t-spare"`},
 	})
 }
 

@@ -12,6 +12,11 @@ import (
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/output"
 )
 
+// finishResult is the output of `cpnode migrate finish -o json`.
+type finishResult struct {
+	Finished []string `json:"finished"`
+}
+
 func finishCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "finish TOPIC...",
@@ -38,8 +43,8 @@ retention will delete, and asks for confirmation if a group has not read those r
 		if err := confirmFinish(ctx, s, topics, *yes); err != nil {
 			return err
 		}
-		response, err := s.FinishMigration(ctx, &api.FinishMigrationRequest{Topics: topics, Force: *force})
-		return s.Report(response, err, func(p *output.Printer) { p.Linef("finished the migration of %s", namesCell(topics)) })
+		_, err = s.FinishMigration(ctx, &api.FinishMigrationRequest{Topics: topics, Force: *force})
+		return s.Report(finishResult{topics}, err, func(p *output.Printer) { p.Linef("finished the migration of %s", namesCell(topics)) })
 	})
 }
 

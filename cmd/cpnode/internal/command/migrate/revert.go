@@ -15,6 +15,12 @@ import (
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/output"
 )
 
+// revertResult is the output of `cpnode migrate revert -o json`. Canceled has the topics that stay here because of --cancel.
+type revertResult struct {
+	Reverted []string `json:"reverted,omitempty"`
+	Canceled []string `json:"canceled,omitempty"`
+}
+
 func revertCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "revert TOPIC",
@@ -57,11 +63,13 @@ of those topics first.`,
 // cancelReverts goes on after a topic that fails, since the others reject writes until their turn.
 func cancelReverts(ctx context.Context, s *connection.Session, requests []api.RevertMigrationRequest) error {
 	var failures []error
+	var result revertResult
 	for i := range requests {
+		result.Canceled = append(result.Canceled, requests[i].Topic)
 		_, err := s.RevertMigration(ctx, &requests[i])
 		failures = append(failures, err)
 	}
-	return s.Report(&api.RevertMigrationResponse{}, errors.Join(failures...), func(p *output.Printer) {
+	return s.Report(result, errors.Join(failures...), func(p *output.Printer) {
 		for _, r := range requests {
 			p.Linef("topic %s stays here", r.Topic)
 		}
@@ -133,7 +141,7 @@ func revertCopies(ctx context.Context, s *connection.Session, requests []api.Rev
 	for _, t := range status.Topics {
 		failures = append(failures, fmt.Errorf("topic %s: %s", t.TopicName, cmp.Or(t.Failure, "the revert was canceled")))
 	}
-	return s.Report(&api.RevertMigrationResponse{}, errors.Join(failures...), func(p *output.Printer) {
+	return s.Report(revertResult{Reverted: topics}, errors.Join(failures...), func(p *output.Printer) {
 		for _, topic := range topics {
 			p.Linef("reverted %s: it is deleted here, so use the source", topic)
 		}

@@ -41,7 +41,7 @@ changed at the source since it was copied is left unchanged.`,
 		if err := guard.Confirm(s.Cmd, *yes, question); err != nil {
 			return err
 		}
-		total := &api.RevertMigrationResponse{}
+		total := &revertedGroup{GroupID: group, Topics: topics}
 		for _, topic := range topics {
 			response, err := s.RevertMigration(ctx, &api.RevertMigrationRequest{Topic: topic, GroupID: group})
 			if err != nil {
@@ -53,6 +53,13 @@ changed at the source since it was copied is left unchanged.`,
 			p.Linef("group %s continues at the source, in %s", safetext.Name(group), output.Counted(total.GroupOffsets, "partition"))
 		})
 	})
+}
+
+// revertedGroup is the output of `cpnode migrate revert-group -o json`.
+type revertedGroup struct {
+	GroupID      string   `json:"group_id"`
+	Topics       []string `json:"topics"`
+	GroupOffsets int64    `json:"group_offsets"` // the number of partitions
 }
 
 // topicsToReturn checks all copies before one is changed, and returns those in which the group has offsets to give back.

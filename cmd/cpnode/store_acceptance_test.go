@@ -164,6 +164,9 @@ func TestAcceptanceReportOfAFailingStoreHasNoNames(t *testing.T) {
 			report, err := os.ReadFile(file)
 			require.NoError(t, err)
 			require.Contains(t, string(report), `"store_cause": "`+c.cause+`"`)
+			if name == "s3" {
+				require.Regexp(t, `"warnings": \[\s+{\s+"code": "objects_left",\s+"location": "store"`, string(report))
+			}
 			require.NotRegexp(t, `(?i)acme|127\.0\.0\.1|load-checks|`+os.TempDir(), string(report)+r.stdout)
 		})
 	}

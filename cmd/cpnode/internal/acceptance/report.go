@@ -31,6 +31,8 @@ type Report struct {
 	WritePauseMs int64        `json:"write_pause_ms,omitempty"`
 	Steps        []StepReport `json:"steps"`
 	Seconds      float64      `json:"seconds"`
+	// Warnings has the code of each warning on standard error.
+	Warnings []WarningReport `json:"warnings"`
 	// CleanedUp means that no object and no temporary file of the test is left, apart from versions that a bucket keeps.
 	CleanedUp bool `json:"cleaned_up"`
 }
@@ -84,7 +86,7 @@ type StepReport struct {
 func newReport(t *Test) Report {
 	r := Report{
 		Version: release.Version(), Commit: release.Commit(), Platform: runtime.GOOS + "/" + runtime.GOARCH, CPUs: runtime.NumCPU(),
-		Store: describeStore(t.Store.config.ObjectStore),
+		Store: describeStore(t.Store.config.ObjectStore), Warnings: []WarningReport{},
 	}
 	if region := cmp.Or(textfile.Getenv("AWS_REGION"), textfile.Getenv("AWS_DEFAULT_REGION")); region != "" {
 		r.ClientRegion = publicRegion(region)

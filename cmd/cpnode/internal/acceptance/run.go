@@ -6,7 +6,6 @@ import (
 	"io"
 	"math"
 	"os"
-	"slices"
 	"sync"
 	"time"
 
@@ -36,6 +35,8 @@ type Test struct {
 type ProbeResult struct {
 	Requests         []RequestReport
 	Problem, Warning string
+	// WarningCodes has a code for each part of Warning.
+	WarningCodes []WarningCode
 }
 
 // Outcome is the result of a test. Only its Report is fit for publication.
@@ -166,14 +167,14 @@ func (r *run) cleanUp(ctx context.Context) {
 		cleaning.Go(func() { remains[i] = l.cleanUp(ctx) })
 	}
 	if err := os.RemoveAll(r.dir); err != nil {
-		r.Warnings = append(r.Warnings, fmt.Sprintf("%v; delete the directory %s", err, r.dir))
+		r.Warn(FilesLeft, fmt.Sprintf("%v; delete the directory %s", err, r.dir))
 	} else {
 		r.Report.CleanedUp = true
 	}
 	cleaning.Wait()
 	for i, l := range locations {
 		r.Report.CleanedUp = r.Report.CleanedUp && remains[i] == ""
-		r.Warnings = append(r.Warnings, remains[i], l.versionsNotice())
+		r.warnAbout(l, remains[i], ObjectsLeft)
+		r.warnAbout(l, l.versionsNotice(), KeepsVersions)
 	}
-	r.Warnings = slices.DeleteFunc(r.Warnings, func(warning string) bool { return warning == "" })
 }

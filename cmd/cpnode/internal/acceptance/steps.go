@@ -61,7 +61,7 @@ func (r *run) probe(ctx context.Context, l *Location, report *StoreReport) error
 	report.KeepsVersions = hazards.Versioning != ""
 	report.ExpiresObjects = hazards.Expiration != ""
 	if result.Warning != "" {
-		r.Warnings = append(r.Warnings, l.URL()+": "+result.Warning)
+		r.warnAbout(l, l.URL()+": "+result.Warning, result.WarningCodes...)
 	}
 	if result.Problem == "" {
 		return nil
@@ -94,7 +94,7 @@ func (r *run) runLoad(ctx context.Context) error {
 		r.activity = "verifying, compacting or restoring the load"
 	}
 	if load.Produce != nil && !load.KeptUp(r.LoadBytesPerSecond) {
-		r.Warnings = append(r.Warnings, "records waited in a queue during the load, so the produce latency includes more "+
+		r.Warn(LoadQueued, "records waited in a queue during the load, so the produce latency includes more "+
 			"than the store's latency: check this machine's CPU and its link to the store")
 	}
 	return err

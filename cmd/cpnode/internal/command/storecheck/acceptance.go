@@ -85,7 +85,7 @@ func NewAcceptanceTest(first config.Config, second *config.Config, w Workload) (
 
 func probeForAcceptance(ctx context.Context, objects objectstore.Store) acceptance.ProbeResult {
 	checked := checkOpenStore(ctx, objects)
-	result := acceptance.ProbeResult{Problem: checked.Problem, Warning: checked.Warning}
+	result := acceptance.ProbeResult{Problem: checked.Problem, Warning: checked.Warning, WarningCodes: checked.warningCodes}
 	for _, r := range checked.Requests {
 		result.Requests = append(result.Requests, acceptance.RequestReport{Request: r.Request, LatencyMs: r.LatencyMs, Cause: r.Cause})
 	}
@@ -117,7 +117,7 @@ func (f *acceptanceFlags) run(cmd *cobra.Command, l *config.Loaded, format *outp
 		return err
 	}
 	if l.Tables.StoreURL != "" {
-		output.Warn(cmd, "table.store.url was not tested: the table of the test was stored under the test's own prefix")
+		outcome.Warn(acceptance.TableStoreUntested, "table.store.url was not tested: the table of the test was stored under the test's own prefix")
 	}
 	printDiagnostics(cmd, outcome)
 	report := &outcome.Report

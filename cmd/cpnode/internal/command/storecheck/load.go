@@ -14,6 +14,7 @@ import (
 	"github.com/dustin/go-humanize"
 
 	"github.com/cpnode/cpnode/cmd/cpnode/config"
+	"github.com/cpnode/cpnode/cmd/cpnode/internal/acceptance"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/cli"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/demo"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/output"
@@ -89,7 +90,7 @@ func (checked *Result) CheckLoad(ctx context.Context, c config.Config, w Workloa
 	if loaded.Produce != nil && !loaded.KeptUp(w.BytesPerSecond) {
 		const queued = "records waited in a queue, so the produce latency includes more than the store's " +
 			"latency: check this machine's CPU and its link to the store"
-		checked.Warning = strings.TrimPrefix(checked.Warning+"; "+queued, "; ")
+		checked.warn(acceptance.LoadQueued, queued)
 	}
 	return nil
 }

@@ -6,7 +6,6 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -14,6 +13,7 @@ import (
 
 	"github.com/cpnode/cpnode/archive/storeprobe"
 	"github.com/cpnode/cpnode/cmd/cpnode/config"
+	"github.com/cpnode/cpnode/cmd/cpnode/internal/acceptance"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/cli"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/console"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/output"
@@ -36,7 +36,16 @@ type Result struct {
 	// UploadChecksum is absent for a local store, and if the test has no result.
 	UploadChecksum storeprobe.ChecksumResult `json:"upload_checksum,omitempty"`
 
-	slow bool // the large object has timed out
+	slow         bool // the large object has timed out
+	warningCodes []acceptance.WarningCode
+}
+
+// warn appends a message to Warning, unless the message is empty.
+func (checked *Result) warn(code acceptance.WarningCode, message string) {
+	if message != "" {
+		checked.Warning = strings.TrimPrefix(checked.Warning+"; "+message, "; ")
+		checked.warningCodes = append(checked.warningCodes, code)
+	}
 }
 
 type storeRequest struct {
@@ -140,12 +149,18 @@ func checkOpenStore(ctx context.Context, objects objectstore.Store) *Result {
 		problem, untested = CheckOverwrite(ctx, objects)
 	}
 	checked := &Result{OK: problem == "", Problem: problem, slow: slow != ""}
-	var unverified string
+	checked.warn(acceptance.LargeObjectTimedOut, slow)
+	checked.warn(acceptance.OverwriteUntested, untested)
+	checked.warn(acceptance.KeepsVersions, hazards.Versioning)
 	if checked.OK {
-		checked.UploadChecksum, unverified = checkChecksum(ctx, objects)
+		var warning string
+		checked.UploadChecksum, warning = checkChecksum(ctx, objects)
+		code := acceptance.ChecksumUntested
+		if checked.UploadChecksum == storeprobe.ChecksumUnverified {
+			code = acceptance.ChecksumUnverified
+		}
+		checked.warn(code, warning)
 	}
-	warnings := []string{cmp.Or(slow, untested, hazards.Versioning), unverified}
-	checked.Warning = strings.Join(slices.DeleteFunc(warnings, func(w string) bool { return w == "" }), "; ")
 	for _, r := range results {
 		checked.Requests = append(checked.Requests,
 			storeRequest{r.Request, float64(r.Took.Microseconds()) / 1000, objectstore.CauseOf(r.Err), objectstore.Explain(r.Err)})

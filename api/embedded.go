@@ -127,6 +127,7 @@ type Embedded struct {
 	surveyor   *survey.Surveyor
 	workers    atomic.Pointer[Workers]
 	usage      atomic.Pointer[func() console.Usage]
+	storeURL   atomic.Pointer[string]
 	rack       string
 	// cluster caches the cluster's id, once the node has one.
 	cluster     atomic.Pointer[string]

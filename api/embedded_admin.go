@@ -147,9 +147,15 @@ func clusterStatus(ctx context.Context, e *Embedded, _ *ClusterStatusRequest) (*
 			StoreProblem: m.Store.Problem, StoreMarker: markerOf(m.Store), Release: m.Release,
 			CatchUp: CatchUp{m.CatchUp.SentBytes, m.CatchUp.StateBytes, int64(m.CatchUp.BacklogEntries), int64(m.CatchUp.Transfers)},
 		}
+		if url := e.storeURL.Load(); url != nil && m.Store.Problem != "" {
+			response.StoreURL = *url
+		}
 	}
 	return response, nil
 }
+
+// SetStoreURL sets the location of this node's object store, by which the cluster's status names a failing bucket.
+func (e *Embedded) SetStoreURL(url string) { e.storeURL.Store(&url) }
 
 // markerOf returns the token by which a broker can verify that it has the same object store as a node. It is empty if the node has the
 // wrong store, since brokers must not be led there.

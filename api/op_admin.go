@@ -38,6 +38,8 @@ type ClusterStatusResponse struct {
 	// IsDefaultErasureBound is false if there is no bound.
 	IsDefaultErasureBound bool `json:"is_default_erasure_bound,omitzero" doc:"reclaim.max.dead.age.ms is not set."`
 
+	StoreURL string `json:"object_store_url,omitzero" doc:"The leader's bucket and prefix; only while a member has an object_store_problem."`
+
 	Scrub ScrubStatus `json:"scrub,omitzero" doc:"Absent unless the leader has scrub.period.ms."`
 
 	Objects ObjectsStatus `json:"objects,omitzero" doc:"Missing and corrupt objects, and their automatic repair."`

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/cpnode/cpnode/internal/health/problem"
@@ -93,15 +94,21 @@ func (s *ClusterStatusResponse) storeFindings() (found []Finding) {
 		}
 	}
 	if len(found) > 0 && len(found) == reachable {
-		return []Finding{newFinding(problem.StoreOutage, "", found[0].Cause)}
+		bucket := strings.TrimSpace("the bucket " + strings.TrimSuffix(s.StoreURL, "/"))
+		return []Finding{newFinding(problem.StoreOutage, bucket, found[0].Cause)}
 	}
 	return found
 }
 
 // addBrokerProblems adds the problems that brokers have reported. It keeps only one finding for a node whose object store fails: the
-// broker's if that is out of service, and otherwise the node's.
+// broker's if that is out of service, and otherwise the node's. An outage of the bucket explains the store problems of all brokers in service.
 func (s *ClusterStatusResponse) addBrokerProblems(found []Finding) []Finding {
+	isOutage := slices.ContainsFunc(found, func(f Finding) bool { return f.Code == string(problem.StoreOutage) })
+	storeCauses := []string{CauseObjectStore, CauseObjectStoreThrottled, CauseObjectStoreSlow, CauseObjectStoreSilent}
 	for _, p := range s.BrokerProblems {
+		if isOutage && !p.Withdrawn && slices.Contains(storeCauses, p.Cause) {
+			continue
+		}
 		if p.Cause == CauseUnreadable && len(s.Objects.Lost) > 0 { // the list of objects has the details
 			continue
 		}

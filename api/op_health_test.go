@@ -94,7 +94,7 @@ func problemCases() map[problem.Code]problemCase {
 	type status = ClusterStatusResponse
 	older := []OlderBroker{{}}
 	add("no_leader", status{}, "no leader", "cpnode recover")
-	add("object_store_outage", withMember(MemberStatus{Reachable: true, StoreProblem: "denied"}), "is failing", "store check")
+	add("object_store_outage", withMember(MemberStatus{Reachable: true, StoreProblem: "denied"}), "the bucket is unavailable", "store check")
 	add("merge_lagging", status{MergeLagMs: 400_000}, "merging", "merge.max.bytes.per.second")
 	add("retention_paused", status{DeletionWaitsFor: "a clock", DeletionWaitsMs: 5000}, "starts in 5s", "clocks")
 	add("broker_timed_out", status{TimedOutBrokers: []TimedOutBroker{{Name: "x"}}}, "broker x has timed out", "/readyz")
@@ -137,4 +137,16 @@ func TestANodeWithAnotherStoreIsNotReportedAsAFailingStore(t *testing.T) {
 	status.Members = append(status.Members, MemberStatus{NodeID: "b", Reachable: true})
 	require.Len(t, status.Findings(), 1)
 	require.Equal(t, "wrong_store", status.Findings()[0].Code)
+}
+
+func TestAnOutageOfTheBucketIsOneFindingThatNamesTheBucket(t *testing.T) {
+	status := ClusterStatusResponse{Complete: true, StoreURL: "s3://records/prod/"}
+	for _, id := range []string{"a", "b", "c"} {
+		status.Members = append(status.Members, MemberStatus{NodeID: id, Reachable: true, StoreProblem: "PUT fails"})
+		status.BrokerProblems = append(status.BrokerProblems,
+			BrokerProblem{Name: id, IsNode: true, Cause: CauseObjectStoreSlow}, BrokerProblem{Name: "stateless-" + id, Cause: CauseObjectStore})
+	}
+	found := status.Findings()
+	require.Len(t, found, 1)
+	require.Equal(t, "the bucket s3://records/prod is unavailable", found[0].Title)
 }

@@ -10,6 +10,8 @@ import (
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/internal/net/hostnet"
 	"github.com/cpnode/cpnode/internal/net/ownersocket"
+	"github.com/cpnode/cpnode/objectstore"
+	"github.com/cpnode/cpnode/objectstore/storelocation"
 	"github.com/cpnode/cpnode/tables"
 )
 
@@ -27,6 +29,9 @@ func (s *Server) startHTTP() error {
 	}
 	s.meter.SetMetadataByNode(s.plane.MetadataByNode)
 	s.plane.ReportUsage(s.measureUsage(s.node))
+	if s.config.Objects == nil && s.config.ObjectStore.Type != objectstore.TypeMemory {
+		s.plane.SetStoreURL(storelocation.URL(s.config.ObjectStore))
+	}
 	s.startSurveyor()
 	server := api.NewServer(s.plane, config)
 	// A rolling restart must not go on while the Kafka port still refuses clients, nor a script before it can log in.

@@ -106,7 +106,7 @@ var (
 	NoLeader = define("no_leader", down, "no leader",
 		"An election takes a few seconds. If this persists, start the nodes that are down, or restore network connectivity "+
 			"between them. If a majority has lost its data, see `cpnode recover --help`.")
-	StoreOutage = define("object_store_outage", degraded, "the object store is failing",
+	StoreOutage = define("object_store_outage", degraded, "{} is unavailable",
 		"Run `cpnode store check` with the nodes' settings. Meanwhile small writes, which are stored inline, "+
 			"and cached reads still succeed.")
 	MergeLagging = define("merge_lagging", degraded, "merging is lagging",

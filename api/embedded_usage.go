@@ -19,6 +19,9 @@ import (
 // heartbeats. A node's note must fit into one message between nodes, which leaves room for the reports of about 150 brokers.
 const maxUsageBytes, minUsageBytes = 96 << 10, 600
 
+// maxOwnUsageBytes bounds the node's own report within its note.
+const maxOwnUsageBytes = 64 << 10
+
 // usageNote is the part of a node's note that has its usage.
 type usageNote struct {
 	Zone    string                   `json:"zone,omitempty"`
@@ -34,6 +37,7 @@ func (e *Embedded) usageNote() usageNote {
 	n := usageNote{Zone: e.rack, Brokers: map[int32]*console.Usage{}}
 	if usage := e.usage.Load(); usage != nil {
 		n.Usage = new((*usage)())
+		shortenToFit(n.Usage, n.Usage, maxOwnUsageBytes)
 	}
 	reports := e.sessions.Usage()
 	room := maxUsageBytes
@@ -43,12 +47,7 @@ func (e *Embedded) usageNote() usageNote {
 			continue
 		}
 		// In a large cluster, the totals of all brokers matter more than the details of some.
-		if len(reports[id]) > maxUsageBytes/len(reports) && usage.Flows != nil {
-			usage.Flows.Topics = nil
-			usage.Flows.Clients = nil
-			usage.Flows.Problems = console.ClientProblems{}
-		}
-		text, _ := json.Marshal(usage) // strings and numbers
+		text := shortenToFit(usage, usage, maxUsageBytes/len(reports))
 		room -= max(len(text), minUsageBytes)
 		if room >= 0 {
 			n.Brokers[id] = usage

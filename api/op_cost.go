@@ -9,7 +9,6 @@ import (
 
 	"github.com/cpnode/cpnode/api/console"
 	"github.com/cpnode/cpnode/api/cost"
-	"github.com/cpnode/cpnode/api/survey"
 	"github.com/cpnode/cpnode/internal/kafka/topicconfig"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode"
@@ -26,6 +25,9 @@ type GetCostRequest struct {
 	Limit        int64  `json:"limit" default:"20" min:"1" doc:"Maximum topics, at most 1,000."`
 
 	RetrievalPrice string `json:"retrieval_price,omitzero" default:"" maxlen:"32" doc:"Price per GB that a scrub reads from a cold storage class."`
+
+	Match  string `json:"match,omitzero" default:"" maxlen:"1024" doc:"Lists only these topics, as in get-overview. The bill covers all topics."`
+	Offset int64  `json:"offset,omitzero" default:"0" min:"0" doc:"The topics to skip."`
 }
 
 // GetCostResponse is an estimate from the reports of all nodes and brokers, and the node's last survey of its state.
@@ -66,21 +68,28 @@ func (r *GetCostRequest) prices() (given *cost.Prices, _ error) {
 
 // getCost estimates the bill from the last survey of the state, and the usage that nodes and brokers report.
 func getCost(ctx context.Context, e *Embedded, r *GetCostRequest, read raftnode.ReadOptions) (*GetCostResponse, raftnode.ReadInfo, error) {
-	overview, readInfo, err := getOverview(ctx, e, &GetOverviewRequest{Limit: survey.MaxRows}, read)
-	if err != nil {
-		return nil, readInfo, err
-	}
-	estimate, err := e.estimateCost(ctx, r, overview.Overview, int(r.Limit), read)
-	return &GetCostResponse{estimate}, readInfo, err
+	estimate, readInfo, err := e.estimateCost(ctx, r, read)
+	return r.selectTopics(estimate), readInfo, err
 }
 
-// estimateCost lists up to limit of the overview's topics.
-func (e *Embedded) estimateCost(
-	ctx context.Context, r *GetCostRequest, overview survey.Overview, limit int, read raftnode.ReadOptions,
-) (cost.Estimate, error) {
+// selectTopics returns the estimate with the requested page of its topics.
+func (r *GetCostRequest) selectTopics(e cost.Estimate) *GetCostResponse {
+	matches := console.Matcher(r.Match)
+	e.Topics, e.MatchingTopics = console.Page(e.Topics, r.Offset, r.Limit, func(t *cost.Topic) bool { return matches(t.TopicName) })
+	e.MostBatches = e.MostBatches[:min(len(e.MostBatches), int(r.Limit))]
+	return &GetCostResponse{e}
+}
+
+// estimateCost returns the estimate with all topics.
+func (e *Embedded) estimateCost(ctx context.Context, r *GetCostRequest, read raftnode.ReadOptions) (cost.Estimate, raftnode.ReadInfo, error) {
+	last, readInfo, err := e.latestSurvey(ctx, read)
+	if err != nil {
+		return cost.Estimate{}, readInfo, err
+	}
+	overview := last.AllTopics()
 	processes, err := e.describeCluster(ctx)
 	if err != nil {
-		return cost.Estimate{}, err
+		return cost.Estimate{}, readInfo, err
 	}
 	var objects store.ObjectBytes
 	var tableBytes, files int64
@@ -95,7 +104,7 @@ func (e *Embedded) estimateCost(
 		return err
 	})
 	if err != nil {
-		return cost.Estimate{}, err
+		return cost.Estimate{}, readInfo, err
 	}
 	prices, err := r.prices()
 	c := cost.Cluster{
@@ -103,9 +112,9 @@ func (e *Embedded) estimateCost(
 		TableBytes: tableBytes, GrowingTables: growing, Objects: files, ObjectBytes: objects.Live + objects.Dead,
 	}
 	e.surveyor.AverageRates(&c.Overview, cmp.Or(c.MeasuredPeriod(), console.LongPeriod))
-	estimate := c.Estimate(prices, limit)
+	estimate := c.Estimate(prices, len(overview.Topics))
 	estimate.PriceWarning = r.priceWarning(estimate.Provider)
-	return estimate, err
+	return estimate, readInfo, err
 }
 
 // foreignStores describes the store of each provider to which the list prices do not apply.

@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/cpnode/cpnode/api/survey"
@@ -27,11 +28,16 @@ type ClusterHealthResponse struct {
 // the node's last scan of its state, at any consistency. The request starts the next scan.
 type GetOverviewRequest struct {
 	Limit int64  `json:"limit" default:"10" min:"1" doc:"Maximum rows per list, at most 1,000."`
-	Match string `json:"match" default:"" maxlen:"1024" doc:"Only topics and groups whose names contain this."`
+	Match string `json:"match" default:"" maxlen:"1024" doc:"Only names that contain this, or fit it as a pattern with *; ignores case."`
 	Topic string `json:"topic" default:"" maxlen:"1024" doc:"Only the topic with this name, and the groups that consume it."`
 
 	Sort       string `json:"sort,omitzero" default:"" doc:"name, rate, bytes, partitions, records, lag_ms, lag_records or members."`
 	Descending bool   `json:"descending,omitzero" default:"false" doc:"Used with sort, which orders the lists that have the sort key."`
+	Offset     int64  `json:"offset,omitzero" default:"0" min:"0" doc:"The rows to skip in each list."`
+}
+
+func (r *GetOverviewRequest) selection() survey.Selection {
+	return survey.Selection{Offset: r.Offset, Limit: r.Limit, Match: r.Match, Topic: r.Topic, Sort: r.Sort, Descending: r.Descending}
 }
 
 // GetOverviewResponse is the head of each ranking.
@@ -49,13 +55,25 @@ type GetGroupLagRequest struct {
 	Limit         int64         `json:"limit" default:"100" min:"1" doc:"At most 1,000."`
 }
 
-// GetGroupLagResponse is one page. Deleted topics count for the limit, and are left out.
+// GetGroupLagResponse is one page. Deleted topics count for the limit, and are not among the partitions.
 type GetGroupLagResponse struct {
 	Error      ops.Code              `json:"error" doc:"NONE or GROUP_ID_NOT_FOUND."`
 	NowMs      int64                 `json:"now_ms" doc:"Current time on the responding node."`
 	Summary    []survey.GroupLag     `json:"summary" doc:"Totals for the group from the last overview scan; empty until a scan has covered it."`
 	Partitions []survey.PartitionLag `json:"partitions"`
 	Next       []ops.LogRef          `json:"next" doc:"Where the next page begins; empty on the last one."`
+
+	Trashed []survey.PartitionLag `json:"trashed,omitzero" doc:"The group's offsets in topics that are in the trash, without lag."`
+}
+
+// separateTrashed moves the rows of topics in the trash from Partitions to Trashed.
+func (r *GetGroupLagResponse) separateTrashed() {
+	for _, p := range r.Partitions {
+		if p.IsTrashed() {
+			r.Trashed = append(r.Trashed, p)
+		}
+	}
+	r.Partitions = slices.DeleteFunc(r.Partitions, func(p survey.PartitionLag) bool { return p.IsTrashed() })
 }
 
 // Validate has nothing to check.
@@ -120,7 +138,7 @@ func clusterHealth(
 	if len(response.Findings) > 0 {
 		response.Verdict = response.Findings[0].Severity
 	}
-	return response, raftnode.ReadInfo{AppliedIndex: info.AppliedIndex}, nil
+	return response, raftnode.ReadInfo{AppliedIndex: info.AppliedIndex, Staleness: e.node.Staleness()}, nil
 }
 
 func newSurveyor(node Node) *survey.Surveyor {
@@ -142,7 +160,7 @@ func getOverview(
 	if err != nil {
 		return nil, readInfo, err
 	}
-	selected := last.SelectSorted(int(r.Limit), r.Match, r.Topic, r.Sort, r.Descending)
+	selected := last.Select(r.selection())
 	return &GetOverviewResponse{time.Now().UnixMilli(), selected}, readInfo, nil
 }
 
@@ -156,9 +174,18 @@ func (e *Embedded) latestSurvey(ctx context.Context, read raftnode.ReadOptions) 
 	return last, readInfo, err
 }
 
-// getGroupLag reads one page of a group's lag from the state, and adds the group's summary from the last survey. Asking for that survey
-// may start the next scan of the state, and fails the request if the last scan has failed.
+// getGroupLag returns one page of a group's lag.
 func getGroupLag(
+	ctx context.Context, e *Embedded, r *GetGroupLagRequest, read raftnode.ReadOptions,
+) (*GetGroupLagResponse, raftnode.ReadInfo, error) {
+	response, readInfo, err := readGroupLag(ctx, e, r, read)
+	response.separateTrashed()
+	return response, readInfo, err
+}
+
+// readGroupLag reads one page of a group's lag from the state, and adds the group's summary from the last survey. Asking for that survey
+// may start the next scan of the state, and fails the request if the last scan has failed. Partitions includes the topics in the trash.
+func readGroupLag(
 	ctx context.Context, e *Embedded, r *GetGroupLagRequest, read raftnode.ReadOptions,
 ) (*GetGroupLagResponse, raftnode.ReadInfo, error) {
 	response := &GetGroupLagResponse{Error: ops.GroupIDNotFound, NowMs: time.Now().UnixMilli()}

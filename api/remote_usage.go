@@ -22,10 +22,16 @@ func (r *Remote) usageText() string {
 		report.Usage = new((*usage)())
 	}
 	// The leader would reject a heartbeat with a longer report, and the broker would lose its session.
+	return string(shortenToFit(report, report.Usage, maxReportBytes))
+}
+
+// shortenToFit drops details from usage until the JSON of report, which includes usage, has at most maxBytes, or no details are left.
+// It returns that JSON.
+func shortenToFit(report any, usage *console.Usage, maxBytes int) []byte {
 	for {
 		text, _ := json.Marshal(report) // strings and numbers
-		if len(text) <= maxReportBytes || !halveDetails(report.Usage) {
-			return string(text)
+		if len(text) <= maxBytes || !halveDetails(usage) {
+			return text
 		}
 	}
 }
@@ -33,19 +39,17 @@ func (r *Remote) usageText() string {
 // maxReportBytes is the limit of ops.BrokerHeartbeatRequest.Usage.
 const maxReportBytes = 8192
 
-// halveDetails drops the lower half of each list of problems, or else that of the topics and the clients. It returns false if all those
+// halveDetails drops the lower half of a list of problems, or else that of the topics and the clients. It returns false if all those
 // lists are empty.
 func halveDetails(usage *console.Usage) bool {
 	if usage == nil || usage.Flows == nil {
 		return false
 	}
 	flows := usage.Flows
-	if p := &flows.Problems; len(p.Rejected)+len(p.Throttled)+len(p.Failed) > 0 {
-		p.Failed = p.Failed[:len(p.Failed)/2]
-		p.Rejected = p.Rejected[:len(p.Rejected)/2]
-		p.Throttled = p.Throttled[:len(p.Throttled)/2]
+	if flows.Problems.Shorten() {
 		return true
 	}
+	flows.MoreClients = flows.MoreClients || len(flows.Clients) > 0
 	hadAny := len(flows.Topics)+len(flows.Clients) > 0
 	flows.Topics = flows.Topics[:len(flows.Topics)/2]
 	flows.Clients = flows.Clients[:len(flows.Clients)/2]

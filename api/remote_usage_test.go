@@ -21,6 +21,7 @@ func TestProblemsOfClientsCannotOverfillAHeartbeat(t *testing.T) {
 	text := r.usageText()
 	require.NoError(t, wire.Check(&ops.BrokerHeartbeatRequest{BrokerID: 1, BrokerEpoch: 1, Usage: text}))
 	require.Equal(t, 8, strings.Count(text, `"user"`))
+	require.Contains(t, text, `"incomplete":{"throttled":true}`)
 }
 
 func TestTopicsCannotOverfillAHeartbeat(t *testing.T) {

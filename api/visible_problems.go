@@ -19,14 +19,7 @@ func (s *Server) clientProblems(ctx context.Context, identity *access.Identity, 
 	if err != nil {
 		return nil, err
 	}
-	var all console.ClientProblems
-	for _, b := range c.Brokers {
-		if b.Usage != nil && b.Usage.Flows != nil {
-			all.Rejected = append(all.Rejected, b.Usage.Flows.Problems.Rejected...)
-			all.Throttled = append(all.Throttled, b.Usage.Flows.Problems.Throttled...)
-			all.Failed = append(all.Failed, b.Usage.Flows.Problems.Failed...)
-		}
-	}
+	all := problemsOfBrokers(c)
 	v := s.embedded.visibilityOf(identity)
 	all.Rejected = slices.DeleteFunc(all.Rejected, func(r console.Rejection) bool {
 		if r.Topic == "" {
@@ -39,6 +32,22 @@ func (s *Server) clientProblems(ctx context.Context, identity *access.Identity, 
 	all.Throttled = sumAlike(all.Throttled, func(t *console.Throttling) *int64 { return &t.Ms })
 	all.Failed, err = s.visibleFailures(ctx, v, all.Failed)
 	return all, err
+}
+
+// problemsOfBrokers concatenates the reports of all brokers. All lists are incomplete while the report of a broker is missing.
+func problemsOfBrokers(c *console.Cluster) (all console.ClientProblems) {
+	isMember := func(b *console.Broker) bool {
+		return !b.Diskless && slices.ContainsFunc(c.Nodes, func(n console.Node) bool { return n.ID == b.Name })
+	}
+	for _, b := range c.Brokers {
+		switch {
+		case b.Usage != nil && b.Usage.Flows != nil:
+			all.Add(&b.Usage.Flows.Problems)
+		case b.Usage == nil && (isMember(&b) || b.Diskless && !b.Fenced):
+			all.Incomplete = console.IncompleteProblems{Rejected: true, Throttled: true, Failed: true}
+		}
+	}
+	return all
 }
 
 // visibleFailures sums the rows of each group that the user may see, over the topics that the user may see.

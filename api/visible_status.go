@@ -12,7 +12,7 @@ import (
 const hiddenName = "(hidden)"
 
 // visibleHealth is clusterHealth without the names of hidden topics. Without a permission on the cluster, only the held-back producers of
-// the user's topics remain.
+// the user's topics remain, and whether a leader has responded.
 func visibleHealth(
 	ctx context.Context, e *Embedded, r *ClusterHealthRequest, read raftnode.ReadOptions,
 ) (*ClusterHealthResponse, raftnode.ReadInfo, error) {
@@ -22,7 +22,7 @@ func visibleHealth(
 	}
 	v := e.visibilityOfCaller(ctx)
 	if !v.cluster {
-		own := ClusterStatusResponse{HeldBack: v.visibleHeldBack(health.Status.HeldBack)}
+		own := ClusterStatusResponse{Complete: health.Status.Complete, HeldBack: v.visibleHeldBack(health.Status.HeldBack)}
 		return &ClusterHealthResponse{NodeID: health.NodeID, Status: own}, readInfo, nil
 	}
 	if err := e.restrictClusterStatus(ctx, v, &health.Status); err != nil {

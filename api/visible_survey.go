@@ -10,7 +10,6 @@ import (
 	"github.com/cpnode/cpnode/api/survey"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode"
-	"github.com/cpnode/cpnode/store"
 )
 
 // visibleOverview is getOverview of what the user may see. The filter comes first, so it applies to the totals too.
@@ -22,7 +21,7 @@ func visibleOverview(
 		return nil, readInfo, err
 	}
 	visible := last.Restrict(e.visibilityOfCaller(ctx).shows)
-	selected := visible.SelectSorted(int(r.Limit), r.Match, r.Topic, r.Sort, r.Descending)
+	selected := visible.Select(r.selection())
 	return &GetOverviewResponse{time.Now().UnixMilli(), selected}, readInfo, nil
 }
 
@@ -39,7 +38,7 @@ func visibleGroupLag(
 	request := *r
 	request.Limit++
 	for {
-		page, readInfo, err := getGroupLag(ctx, e, &request, read)
+		page, readInfo, err := readGroupLag(ctx, e, &request, read)
 		if err != nil {
 			return nil, readInfo, err
 		}
@@ -54,45 +53,25 @@ func visibleGroupLag(
 			page.Summary[i] = page.Summary[i].Restrict(v.shows)
 		}
 		page.Partitions = rows[:min(len(rows), int(r.Limit))]
-		page.Next, err = e.positionOfFirst(ctx, rows[len(page.Partitions):], read)
-		return page, readInfo, err
-	}
-}
-
-// positionOfFirst returns the Next of a page that ends before these rows.
-func (e *Embedded) positionOfFirst(
-	ctx context.Context, rows []survey.PartitionLag, read raftnode.ReadOptions,
-) (next []ops.LogRef, err error) {
-	if len(rows) == 0 {
-		return nil, nil
-	}
-	_, err = e.node.View(ctx, read, func(tx *store.ReadTx) error {
-		id, exists, err := tx.TopicByName(rows[0].TopicName)
-		if exists {
-			next = []ops.LogRef{{TopicID: id, Partition: rows[0].Partition}}
+		page.Next = nil
+		if len(rows) > len(page.Partitions) {
+			page.Next = []ops.LogRef{rows[len(page.Partitions)].Log()}
 		}
-		return err
-	})
-	return next, err
+		page.separateTrashed()
+		return page, readInfo, nil
+	}
 }
 
 // visibleCost is getCost with the topics that the user may see. Without a permission on the cluster, the bill is the sum of those.
 func visibleCost(
 	ctx context.Context, e *Embedded, r *GetCostRequest, read raftnode.ReadOptions,
 ) (*GetCostResponse, raftnode.ReadInfo, error) {
-	last, readInfo, err := e.latestSurvey(ctx, read)
+	// Topics share the cost of requests, so the estimate needs the hidden topics too.
+	estimate, readInfo, err := e.estimateCost(ctx, r, read)
 	if err != nil {
 		return nil, readInfo, err
 	}
 	v := e.visibilityOfCaller(ctx)
-	// Topics share the cost of requests, so the estimate needs the hidden ones too. The user's may be too small to be among the largest.
-	overview := last.Select(survey.MaxRows, "", "")
-	overview.Topics = slices.DeleteFunc(overview.Topics, func(t survey.TopicSize) bool { return !v.hidesTopic(t.TopicName) })
-	overview.Topics = append(overview.Topics, last.Restrict(v.shows).Select(survey.MaxRows, "", "").Topics...)
-	estimate, err := e.estimateCost(ctx, r, overview, len(overview.Topics), read)
-	if err != nil {
-		return nil, readInfo, err
-	}
 	topics := slices.DeleteFunc(estimate.Topics, func(t cost.Topic) bool { return v.hidesTopic(t.TopicName) })
 	mostBatches := slices.DeleteFunc(estimate.MostBatches, func(t cost.TopicBatches) bool { return v.hidesTopic(t.TopicName) })
 	if !v.cluster {
@@ -102,9 +81,9 @@ func visibleCost(
 			Bill: sumBills(topics),
 		}
 	}
-	estimate.Topics = topics[:min(len(topics), int(r.Limit))]
-	estimate.MostBatches = mostBatches[:min(len(mostBatches), int(r.Limit))]
-	return &GetCostResponse{estimate}, readInfo, nil
+	estimate.Topics = topics
+	estimate.MostBatches = mostBatches
+	return r.selectTopics(estimate), readInfo, nil
 }
 
 func sumBills(topics []cost.Topic) (sum cost.Bill) {

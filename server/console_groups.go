@@ -18,7 +18,7 @@ func (s *Server) deadLettersOf(id string, members int) (status *console.DeadLett
 			return err
 		}
 		status = &console.DeadLetters{Topic: topic}
-		if status.WaitingByTopic, err = countWaitingRecords(tx, id); err != nil {
+		if status.WaitingByTopic, status.Incomplete, err = countWaitingRecords(tx, id); err != nil {
 			return err
 		}
 		status.Problem, err = s.deadLetterTopicProblem(tx, topic)
@@ -36,11 +36,11 @@ func (s *Server) deadLettersOf(id string, members int) (status *console.DeadLett
 }
 
 // countWaitingRecords counts, by topic, the records that are waiting until their dead-letter records are stored.
-func countWaitingRecords(tx *store.ReadTx, id string) (map[string]int64, error) {
-	waiting := map[string]int64{}
+func countWaitingRecords(tx *store.ReadTx, id string) (waiting map[string]int64, incomplete bool, _ error) {
+	waiting = map[string]int64{}
 	g, found, err := tx.Group(id)
 	if err != nil || !found {
-		return waiting, err
+		return waiting, false, err
 	}
 	rows := 0
 	err = tx.SharePartitions(g.ID, store.LogKey{}, func(k store.LogKey, p *store.SharePartition) (bool, error) {
@@ -60,7 +60,7 @@ func countWaitingRecords(tx *store.ReadTx, id string) (map[string]int64, error) 
 		}
 		return rows < maxDeadLetterPartitions, err
 	})
-	return waiting, err
+	return waiting, rows == maxDeadLetterPartitions, err
 }
 
 // deadLetterTopicProblem explains why a broker with this node's configuration cannot write to a dead-letter topic, or is empty.

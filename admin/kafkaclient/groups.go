@@ -323,8 +323,10 @@ func (c *Client) addLag(ctx context.Context, groups []*Group) error {
 // setLag adds the partitions that the group has not reached yet: they would hide most of its lag.
 func (g *Group) setLag(spans map[string]map[int32]span) {
 	listed := map[topicPartition]bool{}
+	started := map[string]bool{}
 	for _, p := range g.Partitions {
 		listed[topicPartition{p.Topic, p.Partition}] = true
+		started[p.Topic] = started[p.Topic] || p.Offset >= 0
 	}
 	for _, topic := range g.Topics() {
 		for p := range spans[topic] {
@@ -340,7 +342,9 @@ func (g *Group) setLag(spans map[string]map[int32]span) {
 		p := &g.Partitions[i]
 		if s, ok := spans[p.Topic][p.Partition]; ok {
 			p.EndOffset, p.LagRecords = s.end, max(0, p.LagRecords) // a share group has none before its start offset is set
-			if g.Type != ShareType {
+			// A share group starts at the first record of a partition that was added to one of its topics.
+			wasAdded := started[p.Topic] && !listed[topicPartition{p.Topic, p.Partition}]
+			if g.Type != ShareType || wasAdded {
 				p.LagRecords = s.end - s.clamp(p.Offset)
 			}
 			g.LagRecords += p.LagRecords
@@ -353,7 +357,7 @@ func (g *Group) setLag(spans map[string]map[int32]span) {
 // of a share group comes from its coordinator, and already excludes those offsets.
 func (g *Group) ExcludeGaps(gapOffsets func(topic string, partition int32) int64) {
 	for i := range g.Partitions {
-		if p := &g.Partitions[i]; p.LagRecords > 0 && g.Type != ShareType {
+		if p := &g.Partitions[i]; p.LagRecords > 0 && (g.Type != ShareType || p.Offset == Unknown) {
 			skipped := min(p.LagRecords, gapOffsets(p.Topic, p.Partition))
 			p.LagRecords -= skipped
 			g.LagRecords -= skipped

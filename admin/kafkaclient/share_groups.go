@@ -77,3 +77,22 @@ func (c *Client) resetShareGroup(ctx context.Context, plan *Reset, offsets kadm.
 	plan.Applied = err == nil
 	return denied(err, "read", strings.Join(slices.Sorted(maps.Keys(offsets)), ", "), plan.Group)
 }
+
+// HasUnstartedShares reports whether a share group has no start offset in a partition with records.
+func (g *Group) HasUnstartedShares() bool {
+	return g.Type == ShareType && slices.ContainsFunc(g.Partitions, GroupPartition.isUnstarted)
+}
+
+func (p GroupPartition) isUnstarted() bool { return p.Offset == Unknown && p.EndOffset > 0 }
+
+// SetUnstartedShareLag takes the lag of a share group's partitions without a start offset from lagRecords. That lag depends on
+// share.auto.offset.reset, and the Kafka protocol does not report it.
+func (g *Group) SetUnstartedShareLag(lagRecords func(topic string, partition int32) int64) {
+	for i := range g.Partitions {
+		if p := &g.Partitions[i]; g.Type == ShareType && p.isUnstarted() {
+			lag := max(p.LagRecords, lagRecords(p.Topic, p.Partition)) // a node of release 0.8.0 reports 0
+			g.LagRecords += lag - p.LagRecords
+			p.LagRecords = lag
+		}
+	}
+}

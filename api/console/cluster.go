@@ -38,6 +38,8 @@ type DeadLetters struct {
 	// that the user may see.
 	Waiting        int64            `json:"waiting"`
 	WaitingByTopic map[string]int64 `json:"waiting_by_topic,omitempty"`
+	// Incomplete means that Waiting is a lower bound, because the group has too many partitions to read.
+	Incomplete bool `json:"incomplete,omitempty"`
 	// Problem explains why records wait, or would wait. Delay takes its place if records wait although the topic accepts them.
 	Problem string `json:"problem,omitempty"`
 	Delay   string `json:"-"`

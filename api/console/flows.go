@@ -10,6 +10,8 @@ type Flows struct {
 	// Topics and Clients list only the most expensive ones.
 	Topics  []TopicFlow  `json:"topics,omitempty"`
 	Clients []ClientFlow `json:"clients,omitempty"`
+	// MoreClients reports that Clients omits some clients.
+	MoreClients bool `json:"more_clients,omitempty"`
 	// Problems has the records that were rejected, and the clients that were throttled.
 	Problems ClientProblems `json:"problems,omitzero"`
 }

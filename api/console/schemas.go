@@ -14,11 +14,12 @@ type Decoded struct {
 
 // SchemaSubjectsRequest asks for the subjects of the schema registry that the user may describe.
 type SchemaSubjectsRequest struct {
-	// Match is text that a subject's name must contain, ignoring case.
-	Match string `json:"match"`
+	// Match is the text of a search, as for Matcher. Offset is the number of matching subjects to skip.
+	Match  string `json:"match"`
+	Offset int64  `json:"offset,omitempty"`
 }
 
-// SchemaSubjects lists the first matching subjects in name order, each with its latest version.
+// SchemaSubjects lists a page of the matching subjects in name order, each with its latest version.
 type SchemaSubjects struct {
 	// Enabled is false if the node knows no registry.
 	Enabled  bool            `json:"enabled"`

@@ -83,3 +83,8 @@ func (r *rates) busiestClients(prices Prices) []Client {
 	}
 	return all
 }
+
+// omitsClients reports whether the process's report lists only some of its clients with cross-zone traffic.
+func (p process) omitsClients() bool {
+	return p.usage != nil && p.usage.Flows != nil && p.usage.Flows.MoreClients
+}

@@ -20,9 +20,12 @@ type Estimate struct {
 
 	Bill    Bill     `json:"bill"`
 	Items   []Item   `json:"items"`
-	Topics  []Topic  `json:"topics" doc:"The most expensive first, among the 1,000 largest."`
+	Topics  []Topic  `json:"topics" doc:"The most expensive first."`
 	Clients []Client `json:"clients" doc:"The clients with the most cross-zone traffic, or whose zone is unknown."`
 	Scrub   Item     `json:"scrub,omitzero" doc:"The cost of one scrub period at the current size. The bill includes these requests only while the scrub runs."`
+
+	MatchingTopics int64 `json:"matching_topics,omitzero" doc:"The length of topics without offset and limit; absent = 0."`
+	MoreClients    bool  `json:"more_clients,omitzero" doc:"Further clients have such traffic. The bill includes their traffic."`
 
 	MostBatches []TopicBatches `json:"most_batches,omitzero" default:"[]" doc:"Topics with 1,000 batches a second or more."`
 
@@ -148,6 +151,7 @@ func (c *Cluster) Estimate(given *Prices, limit int) Estimate {
 	e.Topics = c.topicCosts(r, flows, prices, all.requests, limit)
 	e.MostBatches = c.topicsWithMostBatches(r, flows, prices, limit)
 	e.Clients = r.busiestClients(prices)
+	e.MoreClients = len(r.clients) > len(e.Clients) || slices.ContainsFunc(c.processes(), process.omitsClients)
 	return e
 }
 
@@ -162,7 +166,7 @@ func (c *Cluster) topicFlows(r *rates) map[store.TopicID]flow {
 			restWritten -= float64(t.BytesPerSecond)
 		}
 	}
-	flows := map[store.TopicID]flow{}
+	flows := make(map[store.TopicID]flow, len(c.Overview.Topics))
 	for _, t := range c.Overview.Topics {
 		own, named := r.topics[t.TopicID]
 		if !named {
@@ -176,20 +180,26 @@ func (c *Cluster) topicFlows(r *rates) map[store.TopicID]flow {
 // topicCosts returns the most expensive topics, up to limit. Each topic is charged for its own storage and cross-zone
 // traffic. Topics share objects, so requests, the total cost of all requests, is divided in proportion to the bytes written.
 func (c *Cluster) topicCosts(r *rates, flows map[store.TopicID]flow, prices Prices, requests float64, limit int) []Topic {
-	exact := map[string]float64{}
-	all := []Topic{}
-	for _, t := range c.Overview.Topics {
+	type ranked struct {
+		index int
+		dollars
+	}
+	ranking := make([]ranked, len(c.Overview.Topics))
+	for i, t := range c.Overview.Topics {
 		own := flows[t.TopicID]
-		d := dollars{
+		ranking[i] = ranked{i, dollars{
 			storage:  prices.OfStorage(float64(t.MonthBytes)),
 			requests: requests * ratio(own.written, r.total.written),
 			zones:    prices.OfZones(own.betweenZones() + r.metadataOf(own)),
-		}
-		exact[t.TopicName] = d.total()
-		all = append(all, Topic{t.TopicName, t.BytesPerSecond, t.MonthBytes, d.bill()})
+		}}
 	}
-	slices.SortStableFunc(all, func(a, b Topic) int { return cmp.Compare(exact[b.TopicName], exact[a.TopicName]) })
-	return all[:min(len(all), limit)]
+	slices.SortFunc(ranking, func(a, b ranked) int { return cmp.Or(cmp.Compare(b.total(), a.total()), a.index-b.index) })
+	topics := make([]Topic, min(len(ranking), limit))
+	for i := range topics {
+		t := &c.Overview.Topics[ranking[i].index]
+		topics[i] = Topic{t.TopicName, t.BytesPerSecond, t.MonthBytes, ranking[i].bill()}
+	}
+	return topics
 }
 
 // ratio returns part/whole, or 0 if whole is not positive.

@@ -21,14 +21,18 @@ type GroupLag struct {
 	WorstTopic     string `json:"worst_topic" doc:"With worst_partition: the partition with the highest lag; empty if there is no lag."`
 	WorstPartition int32  `json:"worst_partition"`
 	Trend          string `json:"trend" doc:"Trend of lag_ms within window_ms: growing, shrinking or steady; empty if not yet known."`
-	RecordsRead    int64  `json:"records_read" doc:"Within window_ms; -1 when the group or some of its partitions are new."`
+	RecordsRead    int64  `json:"records_read" doc:"Within window_ms, without resets; -1 when the group, its members or some of its partitions are new."`
 	CommittedAt    int64  `json:"committed_at" doc:"Unix ms of the group's last commit; -1 if there is none."`
 
-	commits   int64 // partitions with a commit
-	offsetSum int64 // the sum of its committed offsets and of the offset gaps ahead, so that crossing a gap reads no records
-	topics    []string
-	lags      []topicLag     // the lag in each of topics
-	details   []topicDetails // likewise
+	TrashedTopics []string `json:"trashed_topics,omitzero" doc:"Topics in the trash in which the group has offsets. They add no lag."`
+
+	generation int32
+	movement   movement
+	commits    int64 // partitions with a commit
+	offsetSum  int64 // the sum of its committed offsets and of the offset gaps ahead, so that crossing a gap reads no records
+	topics     []string
+	lags       []topicLag     // the lag in each of topics
+	details    []topicDetails // likewise
 }
 
 // topicLag is how far a group is behind in one topic.
@@ -43,6 +47,12 @@ type topicDetails struct {
 
 // add adds one partition's lag to the group's totals. The partitions of a topic must be added consecutively.
 func (g *GroupLag) add(p PartitionLag) {
+	if p.trashed {
+		if n := len(g.TrashedTopics); n == 0 || g.TrashedTopics[n-1] != p.TopicName {
+			g.TrashedTopics = append(g.TrashedTopics, p.TopicName)
+		}
+		return
+	}
 	g.Partitions++
 	if p.Offset >= 0 {
 		g.commits++
@@ -102,7 +112,7 @@ func (sc *scan) scanGroups() error {
 			if next == nil || sum.GroupID != id {
 				sum = GroupLag{
 					GroupID: id, Type: groupType(g), Members: g.Members, EmptySince: g.EmptySince,
-					RecordsRead: unknown, CommittedAt: unknown,
+					RecordsRead: unknown, CommittedAt: unknown, generation: g.Generation,
 				}
 				next = &store.LogKey{}
 			}

@@ -101,6 +101,21 @@ func (s *state) consume(group, topic string, offsets ...int64) {
 	s.do(&ops.CommitOffsetsRequest{Commits: []ops.OffsetCommit{commit}})
 }
 
+// rebalance begins a generation of a group, with that many members.
+func (s *state) rebalance(group string, members int32) {
+	require.NoError(s.t, s.store.Update(func(tx *store.WriteTx) error {
+		g, _, err := tx.Group(group)
+		require.NoError(s.t, err)
+		g.Generation++
+		g.Members = members
+		g.EmptySince = store.Absent
+		if members == 0 {
+			g.EmptySince = s.now()
+		}
+		return tx.PutGroup(group, g)
+	}))
+}
+
 func (s *state) walk(rows int) *Survey {
 	w := &scan{read: s.read, clock: s.clock, schedule: s.schedule, lags: s.surveyor.Lags, rowsPerTx: rows, previous: s.last}
 	require.NoError(s.t, w.run())
@@ -116,7 +131,7 @@ func (s *state) after(d time.Duration) Overview {
 		require.Equal(s.t, whole, s.walk(rows), "%d rows a transaction", rows)
 	}
 	s.last = whole
-	return whole.Select(MaxRows, "", "")
+	return whole.Select(Selection{Limit: MaxRows})
 }
 
 func column[T, V any](rows []T, of func(T) V) (values []V) {

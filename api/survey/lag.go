@@ -4,6 +4,8 @@ import (
 	"math"
 	"slices"
 
+	"github.com/cpnode/cpnode/internal/kafka/groupconfig"
+	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 )
 
@@ -19,16 +21,28 @@ type PartitionLag struct {
 	Estimated     bool   `json:"estimated" doc:"lag_ms is an upper bound: that record was merged with others, or is in another tier."`
 	CommittedAt   int64  `json:"committed_at" doc:"Unix ms; -1 without a commit."`
 	GapOffsets    int64  `json:"gap_offsets,omitzero" doc:"The offsets after offset that restores have skipped; absent = 0."`
+
+	topicID store.TopicID
+	trashed bool
 }
+
+// Log identifies the partition.
+func (p *PartitionLag) Log() ops.LogRef {
+	return ops.LogRef{TopicID: p.topicID, Partition: p.Partition}
+}
+
+// IsTrashed reports whether the topic is in the trash. The group then has an offset, but no lag.
+func (p *PartitionLag) IsTrashed() bool { return p.trashed }
 
 // Lags calls fn with a group's lag in each live partition of the topics in which it has committed, starting at from. It
 // decrements *rows for each partition. If *rows runs out, it returns the key at which to resume, and otherwise nil.
 // Lags also covers the topics that are assigned to the group's members. For a share group that has an assignment, it covers only
 // the assigned topics. The rows of a share group never expire, so a topic that it has unsubscribed from would otherwise lag for ever.
+// In a topic in the trash, Lags reports only the partitions in which the group has an offset.
 func (s *Surveyor) Lags(
 	tx *store.ReadTx, id string, g *store.Group, from store.LogKey, rows *int, nowMs int64, fn func(PartitionLag),
 ) (next *store.LogKey, err error) {
-	q := lagQuery{tx: tx, group: g.ID, share: g.Share, gaps: &s.gaps, rows: rows, nowMs: nowMs, fn: fn}
+	q := lagQuery{tx: tx, groupID: id, group: g.ID, share: g.Share, gaps: &s.gaps, rows: rows, nowMs: nowMs, fn: fn}
 	if assigned := s.currentSources().AssignedTopics; assigned != nil && g.Members > 0 {
 		if err := q.setAssignedTopics(assigned(tx, id)); err != nil {
 			return nil, err
@@ -40,6 +54,7 @@ func (s *Surveyor) Lags(
 // lagQuery reads the lag of one group in one transaction.
 type lagQuery struct {
 	tx       *store.ReadTx
+	groupID  string
 	group    uint64
 	share    bool
 	assigned []store.TopicID // sorted
@@ -47,6 +62,10 @@ type lagQuery struct {
 	rows     *int
 	nowMs    int64
 	fn       func(PartitionLag)
+
+	// These are read only if a share partition has no start offset. hasStarted has the last topic that was looked up.
+	hasStarted  map[store.TopicID]bool
+	offsetReset *groupconfig.OffsetReset
 }
 
 // setAssignedTopics resolves topic names to ids, and stores them sorted in q.assigned. It skips unknown topics.
@@ -124,7 +143,7 @@ func (q *lagQuery) reportTopic(from store.LogKey) (next *store.LogKey, err error
 	}
 	before := *q.rows
 	t, ok, err := q.tx.Topic(from.Topic)
-	if ok && !t.Deleted {
+	if ok && (!t.Deleted || t.PurgeAt != 0) {
 		err = q.tx.LogsOfTopic(from.Topic, from.Partition-1, func(k store.LogKey, l *store.Log) (bool, error) {
 			if *q.rows == 0 {
 				next = &k
@@ -139,50 +158,40 @@ func (q *lagQuery) reportTopic(from store.LogKey) (next *store.LogKey, err error
 	return next, err
 }
 
-// reportPartition calls q.fn with the group's lag in one partition, unless its log is deleted.
+// reportPartition calls q.fn with the group's lag in one partition, unless its log is deleted permanently.
 func (q *lagQuery) reportPartition(t *store.Topic, k store.LogKey, l *store.Log) error {
-	if q.share {
-		return q.reportSharePartition(t, k, l)
-	}
-	o, committed, err := q.tx.GroupOffset(q.group, k)
-	if err != nil || l.Deleted {
-		return err
-	}
-	if !committed {
-		o = store.GroupOffset{Offset: unknown, CommittedAt: unknown}
+	if l.Deleted && !t.Deleted {
+		return nil
 	}
 	p := PartitionLag{
-		TopicName: t.Name, Partition: k.Partition, Offset: o.Offset, HighWatermark: l.HighWatermark, CommittedAt: o.CommittedAt,
+		TopicName: t.Name, Partition: k.Partition, Offset: unknown, HighWatermark: l.HighWatermark, CommittedAt: unknown,
+		topicID: k.Topic, trashed: t.Deleted,
 	}
-	if err := q.measureLag(&p, t, k, l, &o); err != nil {
+	measure := q.measureCommit
+	if q.share {
+		measure = q.measureShare
+	}
+	if err := measure(&p, t, k, l); err != nil {
 		return err
 	}
-	q.fn(p)
+	if !p.trashed || p.Offset >= 0 {
+		q.fn(p)
+	}
 	return nil
 }
 
-// reportSharePartition is reportPartition for a share group. It treats the start offset as the committed offset, and does
-// not count the finished records after it. A partition without a start offset has no lag, because by default the group
-// starts at its end.
-func (q *lagQuery) reportSharePartition(t *store.Topic, k store.LogKey, l *store.Log) error {
-	row, ok, err := q.tx.SharePartition(q.group, k)
-	if err != nil || l.Deleted {
+// measureCommit sets the offset and the lag of a group that commits offsets.
+func (q *lagQuery) measureCommit(p *PartitionLag, t *store.Topic, k store.LogKey, l *store.Log) error {
+	o, committed, err := q.tx.GroupOffset(q.group, k)
+	if !committed {
+		o = store.GroupOffset{Offset: unknown, CommittedAt: unknown}
+	}
+	p.Offset = o.Offset
+	p.CommittedAt = o.CommittedAt
+	if err != nil || p.trashed {
 		return err
 	}
-	p := PartitionLag{TopicName: t.Name, Partition: k.Partition, Offset: unknown, HighWatermark: l.HighWatermark, CommittedAt: unknown}
-	if ok && row.StartOffset >= 0 {
-		p.Offset = max(row.StartOffset, l.LogStartOffset)
-		p.CommittedAt = row.AdvancedAt
-	}
-	if lag := row.Lag(l); ok && lag > 0 {
-		start := store.GroupOffset{Offset: row.StartOffset, CommittedAt: row.AdvancedAt, UnreadSince: row.UnreadSince}
-		if err := q.measureLag(&p, t, k, l, &start); err != nil {
-			return err
-		}
-		p.LagRecords = lag
-	}
-	q.fn(p)
-	return nil
+	return q.measureLag(p, t, k, l, &o)
 }
 
 // measureLag sets the lag fields of p from p.Offset. The time lag is based on the append times of the cluster's clock,

@@ -184,9 +184,16 @@ func TestLagOfAShareGroup(t *testing.T) {
 		GroupID: "g", TopicID: idOf("a"), HolderEpoch: 3, Sequence: 1, StartOffset: 12,
 		Runs: []ops.ShareRun{{FirstOffset: 12, LastOffset: 13, DeliveryCount: 1}, {FirstOffset: 14, LastOffset: 18, Finished: true}},
 	}}})
-	require.Equal(t, []string{"g 5s false"}, lagsOf(s.after(5*time.Second)))
-	require.Equal(t, []topicLag{{3, 5000}}, s.last.all.Groups[0].lags)
+	require.Equal(t, []string{"g 65s false"}, lagsOf(s.after(5*time.Second)))
+	require.Equal(t, []topicLag{{3 + 20, 65_000}}, s.last.all.Groups[0].lags, "partition 2 has no row, and starts at its first record")
 	require.EqualValues(t, 3, s.last.all.Groups[0].Partitions)
+	for reset, want := range map[string]string{"latest": "23 false", "earliest": "43 false", "by_duration:PT1S": "43 true"} {
+		require.NoError(t, s.store.Update(func(tx *store.WriteTx) error {
+			return tx.PutGroupConfig("g", map[string]string{"share.auto.offset.reset": reset})
+		}))
+		g := s.after(0).Groups[0]
+		require.Equal(t, want, fmt.Sprint(g.LagRecords, g.Estimated), "partition 1 has no start offset, and starts at %s", reset)
+	}
 
 	s.create("b", 1)
 	s.do(&ops.PutGroupRequest{GroupID: "g", GroupEpoch: 2, Type: ops.ShareGroupType, Sequence: 2, Follows: 1, Members: 1})

@@ -23,16 +23,8 @@ var (
 	}
 )
 
-// IsSortKey reports whether SelectSorted orders topics or groups by key.
+// IsSortKey reports whether Select can order topics or groups by key.
 func IsSortKey(key string) bool { return topicOrders[key] != nil || groupOrders[key] != nil }
-
-// SelectSorted is like Select, but first sorts all topics and groups by key.
-func (s *Survey) SelectSorted(limit int, match, topic, key string, descending bool) Overview {
-	ordered := Survey{all: s.all}
-	ordered.all.Topics = sortedCopy(s.all.Topics, topicOrders[key], descending)
-	ordered.all.Groups = sortedCopy(s.all.Groups, groupOrders[key], descending)
-	return ordered.Select(limit, match, topic)
-}
 
 // sortedCopy returns a sorted copy of rows, or rows itself if order is nil.
 func sortedCopy[T any](rows []T, order func(a, b T) int, descending bool) []T {

@@ -38,28 +38,29 @@ func (s *Survey) Restrict(visible func(resourceType, name string) bool) *Survey 
 	for _, b := range s.all.Waiting {
 		part := b.restrict(visible, seesCluster)
 		if b.Kind == kindTransaction {
-			for i, item := range part.Items {
-				part.Items[i].Partitions = s.visiblePartitions(item, visible, seesCluster)
+			for i := range part.Items {
+				part.Items[i].restrictTransaction(visible, seesCluster)
 			}
 		}
 		o.Waiting = append(o.Waiting, part)
 	}
-	o.Waiting = slices.DeleteFunc(o.Waiting, func(b Backlog) bool { return b.Kind == kindTransaction && len(b.Items) == 0 })
+	o.Waiting = slices.DeleteFunc(o.Waiting, func(b Backlog) bool { return b.Kind == kindTransaction && b.Count == 0 && !b.Incomplete })
 	return &Survey{all: o, groups: groups}
 }
 
-// visiblePartitions counts those of a transaction. If the scan has not looked up its topics, the count goes by the cluster's resource.
-func (s *Survey) visiblePartitions(transaction WaitingItem, visible func(resourceType, name string) bool, seesCluster bool) (count int64) {
-	topics, known := s.transactions[transaction.Name]
-	if !known && seesCluster {
-		return transaction.Partitions
+// restrictTransaction removes the hidden topics and their partitions. If the scan has not looked up the topics, the count of partitions
+// requires the permission on the cluster.
+func (item *WaitingItem) restrictTransaction(visible func(resourceType, name string) bool, seesCluster bool) {
+	if item.partitionsByTopic == nil && seesCluster {
+		return
 	}
-	for topic, partitions := range topics {
+	item.Topics = slices.DeleteFunc(slices.Clone(item.Topics), func(topic string) bool { return !visible(ops.ResourceTopic, topic) })
+	item.Partitions = 0
+	for topic, partitions := range item.partitionsByTopic {
 		if visible(ops.ResourceTopic, topic) {
-			count += partitions
+			item.Partitions += partitions
 		}
 	}
-	return count
 }
 
 func (o *Overview) addTopic(t *TopicSize) {
@@ -76,12 +77,18 @@ func (o *Overview) addTopic(t *TopicSize) {
 // group's rate and trend are unknown.
 func (g *GroupLag) Restrict(visible func(resourceType, name string) bool) GroupLag {
 	isHidden := func(topic string) bool { return !visible(ops.ResourceTopic, topic) }
+	trashed := slices.DeleteFunc(slices.Clone(g.TrashedTopics), isHidden)
+	if len(trashed) == 0 {
+		trashed = nil
+	}
 	if !slices.ContainsFunc(g.topics, isHidden) {
-		return *g
+		whole := *g
+		whole.TrashedTopics = trashed
+		return whole
 	}
 	part := GroupLag{
 		GroupID: g.GroupID, Type: g.Type, Members: g.Members, EmptySince: g.EmptySince,
-		Trend: trendUnknown, RecordsRead: unknown, CommittedAt: unknown,
+		Trend: trendUnknown, RecordsRead: unknown, CommittedAt: unknown, TrashedTopics: trashed,
 	}
 	for i, topic := range g.topics {
 		if isHidden(topic) {
@@ -116,6 +123,7 @@ func (b *Backlog) restrict(visible func(resourceType, name string) bool, seesClu
 		return part
 	case kindTransaction:
 		resourceType = ops.ResourceTransactionalID
+		part.Incomplete = b.Incomplete
 	}
 	for _, item := range b.Items {
 		if visible(resourceType, item.Name) {

@@ -35,12 +35,13 @@ func TestRestrictedSurveyHasNoTraceOfTheRest(t *testing.T) {
 		s.consume("a-billing", "a-orders", 10, 3)
 		s.consume("a-shipping", "a-orders", 0, 0)
 		s.after(time.Minute)
-		o := s.last.Restrict(ofTeamA).Select(MaxRows, "", "")
+		o := s.last.Restrict(ofTeamA).Select(Selection{Limit: MaxRows})
 		for i := range o.Groups {
 			require.Equal(t, withOthers && o.Groups[i].GroupID == "a-billing", o.Groups[i].Trend == trendUnknown)
 			o.Groups[i].Trend = ""
 			o.Groups[i].EmptySince = 0
 			o.Groups[i].commits = 0
+			o.Groups[i].generation = 0
 			o.Groups[i].offsetSum = 0
 		}
 		return o

@@ -2,7 +2,8 @@ package survey
 
 import (
 	"slices"
-	"strings"
+
+	"github.com/cpnode/cpnode/api/console"
 )
 
 // unknown is the value of a number or a time that cannot be determined.
@@ -19,11 +20,14 @@ type Overview struct {
 	GroupCount     int64 `json:"group_count"`
 	Bytes          int64 `json:"bytes" doc:"Total size of the batches of live topics."`
 	RecordsWritten int64 `json:"records_written"`
-	RecordsRead    int64 `json:"records_read" doc:"How far groups advanced their committed offsets."`
+	RecordsRead    int64 `json:"records_read" doc:"The sum over the groups whose records_read is known."`
 	BytesPerSecond int64 `json:"bytes_per_second,omitzero" doc:"The sum over all topics."`
 	MonthBytes     int64 `json:"month_bytes,omitzero" doc:"The sum over all topics."`
 
 	BytesWritten []int64 `json:"bytes_written" doc:"Size of the objects that were committed in each 2 s of up to two minutes, oldest first."`
+
+	MatchingTopics int64 `json:"matching_topics,omitzero" doc:"The length of topics without offset and limit; absent = 0."`
+	MatchingGroups int64 `json:"matching_groups,omitzero" doc:"The length of groups without offset and limit; absent = 0."`
 
 	Groups  []GroupLag  `json:"groups" doc:"Highest lag first, unless sorted."`
 	Topics  []TopicSize `json:"topics" doc:"Largest first, unless sorted."`
@@ -37,27 +41,49 @@ type Survey struct {
 	baselines []*baseline    // oldest first
 	// switching holds, for each topic that is being switched to diskless, when a scan first saw that.
 	switching map[string]int64
-	// transactions has the partition count of each topic, by transactional id. It lacks those beyond maxTransactionPartitions.
-	transactions map[string]map[string]int64
 }
 
 func emptySurvey() *Survey { return &Survey{all: Overview{SurveyedAt: unknown}} }
 
-// Select returns the overview with at most limit rows in each list. It includes only topics and groups whose names contain
-// match. If topic is not empty, it includes only that topic and the groups that consume it.
-func (s *Survey) Select(limit int, match, topic string) Overview {
+// Selection chooses one page of each list of an overview.
+type Selection struct {
+	Offset, Limit int64
+	// Match is the text of a search, as for console.Matcher.
+	Match string
+	// Topic, unless it is empty, selects only that topic and the groups that consume it.
+	Topic string
+	// Sort orders the lists that have this sort key.
+	Sort       string
+	Descending bool
+}
+
+// Select returns the overview with the selected rows of each list. The totals cover all rows.
+func (s *Survey) Select(by Selection) Overview {
 	o := s.all
-	o.Topics = firstMatching(o.Topics, limit, func(t *TopicSize) bool {
-		return strings.Contains(t.TopicName, match) && (topic == "" || t.TopicName == topic)
+	matches := console.Matcher(by.Match)
+	topics := sortedCopy(o.Topics, topicOrders[by.Sort], by.Descending)
+	o.Topics, o.MatchingTopics = console.Page(topics, by.Offset, by.Limit, func(t *TopicSize) bool {
+		return (by.Topic == "" || t.TopicName == by.Topic) && matches(t.TopicName)
 	})
-	o.Groups = firstMatching(o.Groups, limit, func(g *GroupLag) bool {
-		return strings.Contains(g.GroupID, match) && (topic == "" || slices.Contains(g.topics, topic))
+	groups := sortedCopy(o.Groups, groupOrders[by.Sort], by.Descending)
+	o.Groups, o.MatchingGroups = console.Page(groups, by.Offset, by.Limit, func(g *GroupLag) bool {
+		return (by.Topic == "" || slices.Contains(g.topics, by.Topic)) && matches(g.GroupID)
 	})
 	o.BytesWritten = slices.Clone(o.BytesWritten)
 	o.Waiting = slices.Clone(o.Waiting)
-	for i, b := range o.Waiting {
-		o.Waiting[i].Items = slices.Clone(b.Items[:min(limit, len(b.Items))])
+	for i := range o.Waiting {
+		b := &o.Waiting[i]
+		b.Items, b.Matching = console.Page(b.Items, by.Offset, by.Limit, func(item *WaitingItem) bool { return matches(item.Name) })
 	}
+	return o
+}
+
+// AllTopics returns the overview with all topics, and without the other lists.
+func (s *Survey) AllTopics() Overview {
+	o := s.all
+	o.Topics = slices.Clone(o.Topics)
+	o.Groups = nil
+	o.Waiting = nil
 	return o
 }
 
@@ -68,14 +94,4 @@ func (s *Survey) Group(id string) (GroupLag, bool) {
 		return GroupLag{}, false
 	}
 	return s.all.Groups[i], true
-}
-
-// firstMatching returns the first elements for which wanted is true, up to limit.
-func firstMatching[T any](all []T, limit int, wanted func(*T) bool) (found []T) {
-	for i := 0; i < len(all) && len(found) < limit; i++ {
-		if wanted(&all[i]) {
-			found = append(found, all[i])
-		}
-	}
-	return found
 }

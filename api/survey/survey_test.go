@@ -32,7 +32,9 @@ func TestATransactionCountsOnlyPartitionsOfVisibleTopics(t *testing.T) {
 	}
 	require.EqualValues(t, 1, without("other"))
 	require.EqualValues(t, 3, without("nothing"))
-	s.last.transactions = nil // as for a transaction that is too large to look up
+	require.Equal(t, []string{"other", "own"}, s.last.all.Waiting[4].Items[0].Topics)
+	require.Equal(t, []string{"own"}, s.last.Restrict(func(_, name string) bool { return name != "other" }).all.Waiting[4].Items[0].Topics)
+	s.last.all.Waiting[4].Items[0].partitionsByTopic = nil // as for a transaction that is too large to look up
 	require.EqualValues(t, 0, without(ops.ClusterName))
 	require.EqualValues(t, 3, without("nothing"))
 }
@@ -60,9 +62,9 @@ func TestGroupsAreRankedByTime(t *testing.T) {
 		return fmt.Sprintf("%s: %d ms at %s/%d, %d in %d", g.GroupID, g.LagMs, g.WorstTopic, g.WorstPartition, g.LagRecords, g.Partitions)
 	}))
 	id := func(g GroupLag) string { return g.GroupID }
-	require.Equal(t, []string{"few-and-old"}, column(s.last.Select(1, "", "").Groups, id))
-	require.Equal(t, []string{"many-and-new"}, column(s.last.Select(1, "new", "").Groups, id))
-	require.Equal(t, []string{"overtaken"}, column(s.last.Select(9, "", "cut").Groups, id))
+	require.Equal(t, []string{"few-and-old"}, column(s.last.Select(Selection{Limit: 1}).Groups, id))
+	require.Equal(t, []string{"many-and-new"}, column(s.last.Select(Selection{Limit: 1, Match: "new"}).Groups, id))
+	require.Equal(t, []string{"overtaken"}, column(s.last.Select(Selection{Limit: 9, Topic: "cut"}).Groups, id))
 }
 
 func TestTrendsAndRates(t *testing.T) {
@@ -74,6 +76,7 @@ func TestTrendsAndRates(t *testing.T) {
 	}
 	for _, group := range []string{"stands", "follows", "hurries"} {
 		s.consume(group, "a", 0)
+		s.rebalance(group, 1)
 	}
 	require.Zero(t, s.after(0).WindowMs)
 	require.Empty(t, s.after(time.Second).Groups[0].Trend, "too early to tell")
@@ -107,14 +110,14 @@ func TestWhatWaitsBecomesLate(t *testing.T) {
 	s.schedule.Purge = Pace{Interval: time.Minute}
 	o := s.after(12 * time.Minute)
 	require.Empty(t, o.Topics)
-	require.Equal(t, Backlog{"purge", 1, false, []WaitingItem{{"a", 2, 200, deleted, deleted, false}}}, o.Waiting[0])
+	require.Equal(t, Backlog{Kind: "purge", Count: 1, Matching: 1, Items: []WaitingItem{{Name: "a", Partitions: 2, Bytes: 200, Since: deleted, DueAt: deleted}}}, o.Waiting[0])
 	require.True(t, s.after(time.Second).Waiting[0].Late)
 
 	s.do(&ops.PurgeDeletedLogsRequest{})
 	marked := s.now()
 	o = s.after(time.Hour)
 	require.Zero(t, o.Waiting[0].Count)
-	require.Equal(t, Backlog{"clean", 1, false, []WaitingItem{{"file 1", 0, 200, marked, unknown, false}}}, o.Waiting[1], "no cleaner runs")
+	require.Equal(t, Backlog{Kind: "clean", Count: 1, Matching: 1, Items: []WaitingItem{{Name: "file 1", Bytes: 200, Since: marked, DueAt: unknown}}}, o.Waiting[1], "no cleaner runs")
 	s.schedule.Clean = Pace{Grace: time.Hour, Interval: time.Minute}
 	require.False(t, s.after(0).Waiting[1].Late)
 	require.True(t, s.after(time.Hour).Waiting[1].Late)
@@ -126,7 +129,7 @@ func TestTopicInTheTrashIsNotLate(t *testing.T) {
 	s.create("a", 1)
 	s.post("trash-topics", `{"topic_ids":["%s"]}`, idOf("a"))
 	deleted := s.now()
-	require.Equal(t, []WaitingItem{{"a", 1, 0, deleted, deleted + 86_400_000, false}}, s.after(23 * time.Hour).Waiting[0].Items)
+	require.Equal(t, []WaitingItem{{Name: "a", Partitions: 1, Bytes: 0, Since: deleted, DueAt: deleted + 86_400_000}}, s.after(23 * time.Hour).Waiting[0].Items)
 	require.True(t, s.after(2 * time.Hour).Waiting[0].Late)
 }
 
@@ -143,13 +146,13 @@ func TestSwitchThenPrune(t *testing.T) {
 	s.post("commit-seal", leader, id, `"diskless_start_offset":50,"producer_states":[]`)
 	s.produce("classic", 1)
 	o := s.after(time.Second)
-	require.Equal(t, []WaitingItem{{"classic", 2, unknown, seen, unknown, false}}, o.Waiting[3].Items)
+	require.Equal(t, []WaitingItem{{Name: "classic", Partitions: 2, Bytes: unknown, Since: seen, DueAt: unknown}}, o.Waiting[3].Items)
 	require.Zero(t, o.Waiting[2].Count)
 	require.EqualValues(t, 10, o.RecordsWritten, "the classic records are not new")
 	s.post("commit-prefix-in-remote-storage", leader, id, `"highest_remote_offset":49`)
 	o = s.after(time.Second)
 	require.EqualValues(t, 1, o.Waiting[3].Items[0].Partitions)
-	require.Equal(t, []WaitingItem{{"classic", 1, 100, seen, unknown, false}}, o.Waiting[2].Items)
+	require.Equal(t, []WaitingItem{{Name: "classic", Partitions: 1, Bytes: 100, Since: seen, DueAt: unknown}}, o.Waiting[2].Items)
 }
 
 func TestTransactionsAreShort(t *testing.T) {
@@ -194,7 +197,7 @@ func TestNobodyWaitsForALongWalk(t *testing.T) {
 	surveyor := New(func(fn func(*store.ReadTx) error) error { <-goOn; return s.read(fn) })
 	surveyed := func() bool {
 		last, err := surveyor.Latest()
-		return err == nil && last.Select(1, "", "").SurveyedAt != unknown
+		return err == nil && last.Select(Selection{Limit: 1}).SurveyedAt != unknown
 	}
 	require.False(t, surveyed())
 	require.Nil(t, surveyor.startScanIfDue(), "one walk at a time")
@@ -223,7 +226,7 @@ func BenchmarkSurvey(b *testing.B) {
 	b.Run("and-groups", walk)
 	b.Run("answer", func(b *testing.B) {
 		for b.Loop() {
-			s.last.Select(5, "", "")
+			s.last.Select(Selection{Limit: 5})
 		}
 	})
 }
@@ -245,5 +248,5 @@ func TestOldestOpenTransactionComesFirst(t *testing.T) {
 	}
 	open := s.after(0).Waiting[4]
 	require.EqualValues(t, 2, open.Count)
-	require.Equal(t, WaitingItem{"old", 0, unknown, began, began + 60_000, false}, open.Items[0])
+	require.Equal(t, WaitingItem{Name: "old", Bytes: unknown, Since: began, DueAt: began + 60_000, partitionsByTopic: map[string]int64{}}, open.Items[0])
 }

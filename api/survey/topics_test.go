@@ -32,9 +32,24 @@ func TestTopicMetricsSumTheSmallest(t *testing.T) {
 func TestSortingComesBeforeTheLimit(t *testing.T) {
 	all := threeTopics(t).walk(MaxRows)
 	names := func(key string, descending bool) []string {
-		return column(all.SelectSorted(2, "", "", key, descending).Topics, func(t TopicSize) string { return t.TopicName })
+		return column(all.Select(Selection{Limit: 2, Sort: key, Descending: descending}).Topics, func(t TopicSize) string { return t.TopicName })
 	}
 	require.Equal(t, []string{"b", "c"}, names("bytes", false))
 	require.Equal(t, []string{"c", "b"}, names("name", true))
 	require.Equal(t, []string{"a", "c"}, names("members", false), "a key of groups")
+}
+
+func TestEveryListOfTheOverviewIsPagedAndSearched(t *testing.T) {
+	s := newState(t)
+	for _, name := range []string{"Orders-1", "orders-2", "orders-3", "old-orders"} {
+		s.create(name, 1)
+		s.consume(name, name, 0)
+	}
+	s.post("trash-topics", `{"topic_ids":[%q,%q]}`, idOf("orders-3").String(), idOf("old-orders").String())
+	s.after(0)
+	o := s.last.Select(Selection{Offset: 1, Limit: 1, Match: "ORDERS*", Sort: "name"})
+	require.Equal(t, []int64{2, 3, 1}, []int64{o.MatchingTopics, o.MatchingGroups, o.Waiting[0].Matching})
+	require.Equal(t, []string{"orders-2"}, column(o.Topics, func(t TopicSize) string { return t.TopicName }))
+	require.Equal(t, []string{"orders-2"}, column(o.Groups, func(g GroupLag) string { return g.GroupID }))
+	require.Empty(t, o.Waiting[0].Items)
 }

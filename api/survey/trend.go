@@ -23,7 +23,11 @@ type baseline struct {
 	groups  map[string]groupBaseline
 }
 
-type groupBaseline struct{ commits, offsetSum, lagMs, lagRecords int64 }
+type groupBaseline struct {
+	commits, offsetSum, lagMs, lagRecords int64
+	members, generation                   int32
+	movement                              movement
+}
 
 // computeTrends computes rates and trends from the previous survey's baselines, and stores the baselines for the next
 // survey.
@@ -35,7 +39,7 @@ func (s *Survey) computeTrends(baselines []*baseline) {
 		baselines = slices.Delete(baselines, 0, 1)
 	}
 	if len(baselines) > 0 {
-		s.all.setRatesSince(baselines[0])
+		s.all.setRatesSince(baselines[0], baselines[len(baselines)-1])
 	}
 	if len(baselines) == 0 || now-baselines[len(baselines)-1].at >= baselineEveryMs {
 		baselines = append(baselines, s.all.newBaseline())
@@ -50,14 +54,14 @@ func (o *Overview) newBaseline() *baseline {
 		m.written[t.TopicID] = t.written
 	}
 	for _, g := range o.Groups {
-		m.groups[g.GroupID] = groupBaseline{g.commits, g.offsetSum, g.LagMs, g.LagRecords}
+		m.groups[g.GroupID] = groupBaseline{g.commits, g.offsetSum, g.LagMs, g.LagRecords, g.Members, g.generation, g.movement}
 	}
 	return m
 }
 
 // setRatesSince sets the records written and read since the baseline m, and each group's trend. It skips a group that is new
 // or whose number of committed partitions has changed, because the sums of its offsets are not comparable.
-func (o *Overview) setRatesSince(m *baseline) {
+func (o *Overview) setRatesSince(m, newest *baseline) {
 	o.WindowMs = o.SurveyedAt - m.at
 	for i := range o.Topics {
 		t := &o.Topics[i]
@@ -70,10 +74,13 @@ func (o *Overview) setRatesSince(m *baseline) {
 	}
 	for i := range o.Groups {
 		g := &o.Groups[i]
+		if was, ok := newest.groups[g.GroupID]; ok {
+			g.trackMovement(was, o.SurveyedAt)
+		}
 		if was, ok := m.groups[g.GroupID]; ok && was.commits == g.commits {
 			g.Trend = trend(g.lagChange(was, o.WindowMs), o.WindowMs)
-			g.RecordsRead = max(0, g.offsetSum-was.offsetSum)
-			o.RecordsRead += g.RecordsRead
+			g.RecordsRead = g.consumedSince(was)
+			o.RecordsRead += max(0, g.RecordsRead)
 		}
 	}
 }

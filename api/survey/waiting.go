@@ -3,6 +3,7 @@ package survey
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 	"time"
@@ -26,6 +27,9 @@ type Backlog struct {
 	Count int64         `json:"count"`
 	Late  bool          `json:"late" doc:"True if any item is overdue."`
 	Items []WaitingItem `json:"items" doc:"Overdue items first, then the oldest."`
+
+	Matching   int64 `json:"matching,omitzero" doc:"The length of items without offset and limit; absent = 0."`
+	Incomplete bool  `json:"incomplete,omitzero" doc:"The scan has read only the oldest 1,000 items of the cluster."`
 }
 
 // The kinds of backlog whose items are not topics.
@@ -42,6 +46,10 @@ type WaitingItem struct {
 	Since      int64  `json:"since" doc:"Unix ms. The state does not record when a switch started, so this is when a scan first saw it."`
 	DueAt      int64  `json:"due_at" doc:"Unix ms when the item becomes due; -1 if it depends on something other than the nodes."`
 	Late       bool   `json:"late" doc:"Overdue by ten minutes plus two cycles of its worker, or its pruning needs operator action."`
+
+	Topics []string `json:"topics,omitzero" doc:"The topics of a transaction; absent if too many partitions are in transactions."`
+
+	partitionsByTopic map[string]int64 // of a transaction; nil beyond maxTransactionPartitions
 }
 
 // lateSlack is the extra time before an item counts as late. It allows for a leader change, and for the wait until clocks
@@ -77,6 +85,7 @@ func (b *Backlog) finish(kind string) Backlog {
 		return 1
 	})
 	b.Kind = kind
+	b.Incomplete = b.Count > int64(len(b.Items))
 	return *b
 }
 
@@ -150,18 +159,18 @@ const maxTransactionPartitions = 10_000
 // scanOpenTransactions fills the backlog of open transactions, each of which is due at its timeout. Like scanDeletingFiles,
 // it reads only the oldest MaxRows.
 func (sc *scan) scanOpenTransactions() error {
-	sc.result.transactions = map[string]map[string]int64{}
 	return sc.read(func(tx *store.ReadTx) error {
 		var lookupErr error
 		left := int64(maxTransactionPartitions)
 		err := tx.OpenTransactions(func(id string, t *store.Transaction) bool {
 			item := WaitingItem{Name: id, Partitions: t.Partitions, Bytes: unknown, Since: t.StartedAt}
 			pace := Pace{Grace: time.Duration(t.TimeoutMs) * time.Millisecond, Interval: time.Second}
-			sc.open.add(pace.withDueTime(item, item.Since, sc.now()))
 			if t.Partitions <= left {
 				left -= t.Partitions
-				sc.result.transactions[id], lookupErr = partitionsByTopic(tx, t.Producer.ID)
+				item.partitionsByTopic, lookupErr = partitionsByTopic(tx, t.Producer.ID)
+				item.Topics = slices.DeleteFunc(slices.Sorted(maps.Keys(item.partitionsByTopic)), func(name string) bool { return name == "" })
 			}
+			sc.open.add(pace.withDueTime(item, item.Since, sc.now()))
 			return lookupErr == nil && sc.open.Count < MaxRows
 		})
 		sc.open.Count = tx.Meta().Totals.OpenTransactions

@@ -114,6 +114,7 @@ func TestKafkaVerbs(t *testing.T) { // not in parallel: it changes the patience,
 		"offsets in the trash": g.testOffsetsInTheTrash, "copy keeps metadata": g.testCopyKeepsMetadata,
 		"deleted topic of a share consumer": g.testShareConsumerOfADeletedTopic, "ranges": g.testRanges,
 		"numbers": g.testNumbers, "compatibility": g.testCompatibility, "copy beyond the end": g.testCopyBeyondTheEnd,
+		"lag of stopped groups": g.testLagOfStoppedGroups,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -19,9 +19,7 @@ const (
 	maxProblemSeries = 500
 	// problemIdleTime is how long a series stays after its last event.
 	problemIdleTime = time.Hour
-	// reportedProblems is how many rows of each kind a report has.
-	reportedProblems = 16
-	maxUser          = 80
+	maxUser         = 80
 )
 
 // Reason is why a record batch was rejected. Clients cannot add to these, so they are safe as labels.
@@ -78,7 +76,7 @@ func (p *Problems) Failed(group string, topic store.TopicID, event string, recor
 	p.failed.add(tallyKey{name: group, kind: event, topic: topic}, records)
 }
 
-// Report has the highest counts of the last five to ten minutes.
+// Report has the counts of the last five to ten minutes, highest first.
 func (p *Problems) Report() (report console.ClientProblems) {
 	for _, row := range p.rejected.highest() {
 		report.Rejected = append(report.Rejected, console.Rejection{Topic: row.name, Reason: row.kind, Batches: row.recent()})
@@ -89,6 +87,9 @@ func (p *Problems) Report() (report console.ClientProblems) {
 	for _, row := range p.failed.highest() {
 		report.Failed = append(report.Failed,
 			console.FailedRecords{GroupID: row.name, TopicID: row.topic, Event: row.kind, Records: row.recent()})
+	}
+	report.Incomplete = console.IncompleteProblems{
+		Rejected: p.rejected.hasOverflowed(), Throttled: p.throttled.hasOverflowed(), Failed: p.failed.hasOverflowed(),
 	}
 	return report
 }
@@ -103,6 +104,8 @@ type tally struct {
 	mu    sync.Mutex
 	rows  map[tallyKey]*tallyRow
 	began time.Time // when the current period did
+	// overflowEnd is when the last count that found no series of its own leaves the reports.
+	overflowEnd time.Time
 }
 
 // tallyKey has the labels of a series. The empty name stands for those that found no room.
@@ -129,6 +132,9 @@ func (t *tally) add(key tallyKey, count int64) {
 	defer t.mu.Unlock()
 	t.rotate()
 	if t.rows[key] == nil && len(t.rows) > maxProblemSeries {
+		if key.name != "" {
+			t.overflowEnd = t.began.Add(2 * period)
+		}
 		key = tallyKey{kind: key.kind}
 	}
 	row := t.rows[key]
@@ -171,13 +177,20 @@ func (t *tally) snapshot() []tallyRow {
 	return rows
 }
 
-// highest returns the rows that have risen most in the last two periods.
+// hasOverflowed reports whether a count of the last two periods has found no series of its own.
+func (t *tally) hasOverflowed() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.clock.Now().Before(t.overflowEnd)
+}
+
+// highest returns the rows that have risen in the last two periods, those that have risen most first.
 func (t *tally) highest() []tallyRow {
 	rows := slices.DeleteFunc(t.snapshot(), func(row tallyRow) bool { return row.recent() == 0 })
 	slices.SortFunc(rows, func(a, b tallyRow) int {
 		return cmp.Or(cmp.Compare(b.recent(), a.recent()), cmp.Compare(a.name, b.name), cmp.Compare(a.kind, b.kind))
 	})
-	return rows[:min(len(rows), reportedProblems)]
+	return rows
 }
 
 // Describe implements prometheus.Collector.

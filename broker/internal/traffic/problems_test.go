@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/cpnode/cpnode/api/console"
+	"github.com/cpnode/cpnode/store"
 )
 
 func TestProblemsAreReportedForTwoPeriods(t *testing.T) {
@@ -37,7 +38,19 @@ func TestProblemSeriesAreBounded(t *testing.T) {
 		p.Throttled(fmt.Sprint(i), "Produce", 1000)
 	}
 	require.Equal(t, maxProblemSeries+1, testutil.CollectAndCount(p.throttled))
-	require.Len(t, p.Report().Throttled, reportedProblems)
+	require.Len(t, p.Report().Throttled, maxProblemSeries+1)
+	require.Equal(t, console.IncompleteProblems{Throttled: true}, p.Report().Incomplete)
 	clock.Advance(problemIdleTime)
+	require.Zero(t, p.Report())
 	require.EqualValues(t, 7, testutil.ToFloat64(p.throttled), "only the series without a name stays")
+}
+
+func TestFailedRecordsOfManyGroupsAreAllReported(t *testing.T) {
+	p := NewProblems(clockwork.NewFakeClock(), nil)
+	for i := range 9 {
+		p.Failed(fmt.Sprint("group-", i), store.TopicID{1}, "rejected", 1)
+		p.Failed(fmt.Sprint("group-", i), store.TopicID{1}, "dead_lettered", 1)
+	}
+	require.Len(t, p.Report().Failed, 18)
+	require.Zero(t, p.Report().Incomplete)
 }

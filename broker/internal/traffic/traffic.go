@@ -197,6 +197,7 @@ func (m *Meter) Report() *console.Flows {
 		return 3*f.Log + f.CrossZone + f.UnknownZone + f.Bucket/10 + metadataBytes*f.Batches
 	})
 	report.Clients = highest(clients, reportedClients, func(f console.ClientFlow) int64 { return f.Produced + f.Fetched })
+	report.MoreClients = len(report.Clients) < len(clients)
 	return report
 }
 

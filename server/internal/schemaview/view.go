@@ -7,7 +7,6 @@ import (
 	"errors"
 	"net/http"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/sr"
@@ -73,8 +72,7 @@ func (v *View) hides(by *access.Identity, subject string) bool {
 	return v.guard != nil && !v.guard.Sees(by, access.Describe.Subject(subject))
 }
 
-// Subjects implements api.ConsoleSchemas. The response has the latest version of each of the first maxSubjects subjects that contain
-// r.Match, ignoring case, and are visible to the user.
+// Subjects implements api.ConsoleSchemas. The response has the latest version of up to maxSubjects matching subjects.
 func (v *View) Subjects(ctx context.Context, by *access.Identity, r *console.SchemaSubjectsRequest) (*console.SchemaSubjects, error) {
 	ctx, cancel := context.WithTimeout(ctx, listTimeout)
 	defer cancel()
@@ -83,14 +81,14 @@ func (v *View) Subjects(ctx context.Context, by *access.Identity, r *console.Sch
 	if err != nil {
 		return nil, toAPIError(err)
 	}
-	match := strings.ToLower(r.Match)
-	names = slices.DeleteFunc(names, func(name string) bool { return !strings.Contains(strings.ToLower(name), match) || v.hides(by, name) })
 	slices.Sort(names)
-	latest, err := client.LatestVersions(ctx, names[:min(len(names), maxSubjects)])
+	matches := console.Matcher(r.Match)
+	page, total := console.Page(names, r.Offset, maxSubjects, func(name *string) bool { return matches(*name) && !v.hides(by, *name) })
+	latest, err := client.LatestVersions(ctx, page)
 	if err != nil {
 		return nil, toAPIError(err)
 	}
-	list := &console.SchemaSubjects{Enabled: true, Subjects: []console.SchemaVersion{}, Total: len(names)}
+	list := &console.SchemaSubjects{Enabled: true, Subjects: []console.SchemaVersion{}, Total: int(total)}
 	for _, version := range latest {
 		list.Subjects = append(list.Subjects, describe(version))
 	}

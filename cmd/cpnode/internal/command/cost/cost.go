@@ -122,6 +122,9 @@ func printCost(p *output.Printer, request *api.GetCostRequest, e *cost.Estimate)
 	}
 	p.TableOr("no topics", "TOPIC", "WRITTEN", "STORAGE", "REQUESTS", "ZONES", "COST")
 	printCrossZoneClients(p, e.Clients, money)
+	if e.MoreClients {
+		p.Line("further clients have cross-zone traffic, which the bill includes")
+	}
 	printMostBatches(p, e.MostBatches, money)
 }
 

@@ -216,20 +216,27 @@ type partition struct {
 
 func (f *source) lagsAtNode(ctx context.Context, id string, options ...api.Option) (map[partition]survey.PartitionLag, error) {
 	lags := map[partition]survey.PartitionLag{}
+	err := f.eachLagPage(ctx, id, options, func(page *api.GetGroupLagResponse) {
+		for _, p := range page.Partitions {
+			lags[partition{p.TopicName, p.Partition}] = p
+		}
+	})
+	return lags, err
+}
+
+func (f *source) eachLagPage(ctx context.Context, id string, options []api.Option, visit func(*api.GetGroupLagResponse)) error {
 	for next := []ops.LogRef{{}}; len(next) > 0; {
 		request := &api.GetGroupLagRequest{
 			GroupID: id, FromTopicID: next[0].TopicID, FromPartition: next[0].Partition, Limit: survey.MaxRows,
 		}
 		page, err := f.s.HTTP.GetGroupLag(ctx, request, options...)
 		if err != nil {
-			return nil, err
+			return err
 		}
-		for _, p := range page.Partitions {
-			lags[partition{p.TopicName, p.Partition}] = p
-		}
+		visit(page)
 		next = page.Next
 	}
-	return lags, nil
+	return nil
 }
 
 // addTimeLag asks the nodes about the groups that are behind. The rest is worth showing without it.
@@ -237,7 +244,7 @@ func (f *source) addTimeLag(ctx context.Context, groups ...*kafkaclient.Group) {
 	calls, ctx := errgroup.WithContext(ctx)
 	calls.SetLimit(requestsAtOnce)
 	for _, g := range groups {
-		if g.LagRecords > 0 {
+		if g.LagRecords > 0 || f.hasNode && g.HasUnstartedShares() {
 			calls.Go(func() error { return f.setTimeLag(ctx, g) })
 		}
 	}
@@ -255,6 +262,7 @@ func (f *source) setTimeLag(ctx context.Context, g *kafkaclient.Group) error {
 		return err
 	}
 	g.ExcludeGaps(func(topic string, index int32) int64 { return lags[partition{topic, index}].GapOffsets })
+	g.SetUnstartedShareLag(func(topic string, index int32) int64 { return lags[partition{topic, index}].LagRecords })
 	g.SetTimeLag(func(topic string, index int32) int64 {
 		if lag, ok := lags[partition{topic, index}]; ok {
 			return lag.LagMs

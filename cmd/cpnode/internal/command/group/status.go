@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/cpnode/cpnode/admin/kafkaclient"
+	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/api/console"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/cli"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/connection"
@@ -20,6 +21,30 @@ type describedGroup struct {
 	NotReady    string               `json:"not_ready,omitempty"`
 	DeadLetters *console.DeadLetters `json:"dead_letters,omitempty"`
 	Failed      *failedRecords       `json:"failed_records,omitempty"`
+	Trashed     []trashedOffset      `json:"trashed_offsets,omitempty"`
+}
+
+// trashedOffset is a group's offset in a partition of a topic in the trash.
+type trashedOffset struct {
+	Topic     string `json:"topic"`
+	Partition int32  `json:"partition"`
+	Offset    int64  `json:"offset"`
+}
+
+// trashedOffsets asks a node, because the Kafka protocol omits topics in the trash. If the node does not respond, it warns.
+func (f *source) trashedOffsets(ctx context.Context, id string) (offsets []trashedOffset) {
+	if !f.hasNode {
+		return nil
+	}
+	err := f.eachLagPage(ctx, id, f.view.ReadOptions(), func(page *api.GetGroupLagResponse) {
+		for _, p := range page.Trashed {
+			offsets = append(offsets, trashedOffset{p.TopicName, p.Partition, p.Offset})
+		}
+	})
+	if err != nil {
+		output.Warn(f.s.Cmd, "the offsets in deleted topics are unknown: "+connection.ExplainNoAnswer(err).Error())
+	}
+	return offsets
 }
 
 // failedRecords counts the records that a share group has failed to process in the last five to ten minutes.
@@ -27,6 +52,8 @@ type failedRecords struct {
 	Rejected     int64 `json:"rejected"`
 	Exhausted    int64 `json:"exhausted"` // at the delivery limit
 	DeadLettered int64 `json:"dead_lettered"`
+	// Incomplete means that the counts are lower bounds.
+	Incomplete bool `json:"incomplete,omitzero"`
 }
 
 // failures sums the failed records in the topics that the user may describe. If the node does not respond, it warns and returns nil.
@@ -42,13 +69,13 @@ func (f *source) failures(ctx context.Context, id string) *failedRecords {
 			byEvent[row.Event] += row.Records
 		}
 	}
-	return &failedRecords{byEvent["rejected"], byEvent["exhausted"], byEvent["dead_lettered"]}
+	return &failedRecords{byEvent["rejected"], byEvent["exhausted"], byEvent["dead_lettered"], problems.Incomplete.Failed}
 }
 
 // explain adds the reason that a streams group is not ready, and a share group's failed records and dead-letter status. If no
 // node provides them, it warns, because the rest is still worth showing.
 func (f *source) explain(ctx context.Context, g *kafkaclient.Group) *describedGroup {
-	described := &describedGroup{Group: g}
+	described := &describedGroup{Group: g, Trashed: f.trashedOffsets(ctx, g.ID)}
 	subject := "the status of dead-letter records"
 	switch {
 	case g.State == notReadyState:
@@ -76,19 +103,33 @@ func (f *source) explain(ctx context.Context, g *kafkaclient.Group) *describedGr
 }
 
 func printStatus(p *output.Printer, g *describedGroup) {
+	if len(g.Trashed) > 0 {
+		p.Linef("\noffsets in topics that are in the trash, which add no lag:")
+		for _, o := range g.Trashed {
+			p.Row(o.Topic, o.Partition, o.Offset)
+		}
+		p.Table("TOPIC", "PARTITION", "OFFSET")
+	}
 	if g.NotReady != "" {
 		p.Linef("\nnot ready: %s", g.NotReady)
 	}
 	if f := g.Failed; f != nil && *f != (failedRecords{}) {
-		p.Linef("\nfailed records in the last 5 to 10 minutes: %d rejected, %d at the delivery limit, %d dead-lettered",
-			f.Rejected, f.Exhausted, f.DeadLettered)
+		p.Linef("\nfailed records in the last 5 to 10 minutes: %s%d rejected, %d at the delivery limit, %d dead-lettered",
+			atLeastIf(f.Incomplete), f.Rejected, f.Exhausted, f.DeadLettered)
 	}
 	d := g.DeadLetters
 	if d == nil {
 		return
 	}
-	p.Linef("\ndead-letter topic %s, %s waiting", d.Topic, output.Counted(d.Waiting, "record"))
+	p.Linef("\ndead-letter topic %s, %s%s waiting", d.Topic, atLeastIf(d.Incomplete), output.Counted(d.Waiting, "record"))
 	if d.Problem != "" {
 		p.Linef("  %s", strings.ReplaceAll(d.Problem, "`cpnode ", "`"+cli.Program+" "))
 	}
+}
+
+func atLeastIf(isLowerBound bool) string {
+	if isLowerBound {
+		return "at least "
+	}
+	return ""
 }

@@ -8,10 +8,10 @@ import { actionButton } from './action.js';
 import { read } from './api.js';
 import { h } from './dom.js';
 import { Feed } from './feed.js';
-import { count, dash, dateAndTime, flow } from './format.js';
+import { dash, dateAndTime, flow } from './format.js';
+import { found, matcher } from './paging.js';
 import { empty, from, heading, name, prose, search, section, tag } from './parts.js';
 import { sortable } from './sorting.js';
-import { listRows } from './survey.js';
 import { may } from './viewer.js';
 
 /** Each response has the whole list. */
@@ -44,8 +44,11 @@ const userColumns = [
 /** @param {string} word such as TRANSACTIONAL_ID */
 const plain = word => word.toLowerCase().replaceAll('_', ' ');
 
+/** A prefix is written as in `cpnode acl add`. @param {ACL} a */
+const resourceName = a => (a.pattern_type === 'PREFIXED' ? `${a.resource_name}*` : a.resource_name);
+
 /** @param {ACL} a */
-const resource = a => [name(a.resource_name), h('small.below', plain(a.resource_type), a.pattern_type === 'PREFIXED' && ', by prefix')];
+const resource = a => [name(resourceName(a)), h('small.below', plain(a.resource_type), a.pattern_type === 'PREFIXED' && ', by prefix')];
 
 /** @type {Column<ACL>[]} */
 const aclColumns = [
@@ -74,19 +77,19 @@ const quotaColumns = [
 
 /** @param {URLSearchParams} query @returns {View} */
 export function accessView(query) {
-  const match = query.get('match') ?? '';
+  const match = query.get('match') ?? '', matches = matcher(match);
   /** @template T @param {string} title @param {string} noun @param {Feed<T[]>} feed @param {Column<T>[]} columns @param {(row: T) => string[]} names */
   function list(title, noun, feed, columns, names) {
-    const rows = feed.value?.filter(row => names(row).some(text => text.includes(match))) ?? [];
-    return section(title, feed.value && `${Math.min(rows.length, listRows)} of ${count(feed.value.length, noun)}`,
-      from(feed, () => (rows.length > 0 ? sortable(title, rows, columns, { limit: listRows }) : empty(`No ${match && 'matching '}${noun}s.`))));
+    const rows = feed.value?.filter(row => names(row).some(matches)) ?? [];
+    return section(title, feed.value && found(rows.length, feed.value.length, noun),
+      from(feed, () => (rows.length > 0 ? sortable(title, rows, columns) : empty(`No ${match && 'matching '}${noun}s.`))));
   }
   /** @returns {Child} */
   const lists = () => [
     search('Find a user, resource or client ID', match),
     h('div', status.value?.on === false && h('p.caveat', prose('Access control is off: clients without a user may do everything. `cpnode access on` enables it.'))),
     list('Users', 'user', users, userColumns, u => [u.name]),
-    list('ACLs', 'ACL', acls, may('change-acls') ? [...aclColumns, deletionColumn] : aclColumns, a => [a.principal, a.resource_name]),
+    list('ACLs', 'ACL', acls, may('change-acls') ? [...aclColumns, deletionColumn] : aclColumns, a => [a.principal, a.principal.replace(/^\w+:/, ''), a.resource_name, resourceName(a)]),
     list('Quotas', 'quota', quotas, quotaColumns, q => [q.entity.user, q.entity.client_id]),
   ];
   const draw = () => [

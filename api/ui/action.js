@@ -35,7 +35,7 @@ function previewTable([titles, ...rows], explain) {
 /** @param {Preview} p @param {Form} form @returns {Child} */
 const drawPreview = (p, form) => [
   p.outdated && h('p.caveat', h('b', 'Nothing was changed. '), 'The cluster has changed since the last preview, so review the new preview.'),
-  p.warnings?.map(text => h('p.caveat', prose(text))), p.table && previewTable(p.table, form.explain), h('p.question', p.question),
+  p.warnings?.map(text => h('p.caveat', prose(text))), p.table && previewTable(p.table, form.explain), h('p.question', prose(p.question)),
 ];
 
 /** @param {unknown} error @param {boolean} changes whether the request may have made the change @returns {Child} */

@@ -73,11 +73,11 @@ function refusalOf(status, text) {
   }
 }
 
-/** How far the node's state was behind the leader's at the last read; -1: it has not heard from one. */
+/** How far the node's state was behind the leader's at the last health check; -1: it has not heard from one. */
 export let stalenessMs = 0;
 
 /** The node responds to these with only what the user may see. The others need describe on the cluster. */
-const filtered = ['cluster-health', 'get-overview', 'get-group-lag', 'get-cost', 'migration-status', 'list-topics', 'describe-topic', 'describe-table'];
+const filtered = ['cluster-health', 'get-overview', 'get-group-lag', 'get-cost', 'migration-status', 'list-topics', 'describe-topic', 'describe-table', 'list-tables'];
 
 /**
  * Reads from the node itself, which needs no leader for that.
@@ -86,7 +86,7 @@ const filtered = ['cluster-health', 'get-overview', 'get-group-lag', 'get-cost',
 export async function read(verb, body = {}) {
   const path = filtered.includes(verb) ? `ui/api/${verb}` : `v1/${verb}?consistency=stale`;
   const { text, headers } = await request('POST', path, json, JSON.stringify(body));
-  if (!['cluster-health', 'migration-status', 'access-status'].includes(verb)) stalenessMs = Number(headers.get('X-Cpnode-Staleness-Ms') ?? -1);
+  if (verb === 'cluster-health') stalenessMs = Number(headers.get('X-Cpnode-Staleness-Ms') ?? -1);
   return JSON.parse(text);
 }
 

@@ -3,22 +3,25 @@
 /** @import {Broker, Cluster, Counts, View} from './types.js' */
 import { configFeed, configTable } from './configs.js';
 import { h } from './dom.js';
-import { count, dash, exact, flow } from './format.js';
-import { nodesSection, thisNode } from './health.js';
+import { atLeast, count, dash, exact, flow } from './format.js';
+import { leaderless, nodesSection, thisNode } from './health.js';
 import { empty, facts, from, heading, link, name, prose, section, tag, tile, to } from './parts.js';
-import { sortable } from './sorting.js';
+import { searchable } from './sorting.js';
 import { heldBackSection } from './traffic.js';
-import { cluster, rate, total } from './usage.js';
+import { cluster, isPartial, rate, total } from './usage.js';
 
 const noBrokers = 'No brokers. Start a node with `--kafka.listen.addr`, or run `cpnode broker`.';
 
+/** Only a leader fences brokers, so without a leader a dead broker seems to be in service. @param {Broker} b */
+const isUnknown = b => leaderless() || !b.fenced && !b.usage && b.name !== '';
 /** @param {Cluster} c */
-const serving = c => c.brokers.filter(b => !b.fenced);
+const serving = c => c.brokers.filter(b => !b.fenced && !isUnknown(b));
 /** @param {Cluster} c */
-const zones = c => new Set(serving(c).map(b => b.zone).filter(Boolean)).size;
+const zones = c => new Set(c.brokers.filter(b => !b.fenced).map(b => b.zone).filter(Boolean)).size;
 
 /** @param {Broker} b */
 function state(b) {
+  if (isUnknown(b)) return tag('', 'unknown');
   if (b.fenced) return tag('down', 'fenced');
   return b.usage?.store_problem ? tag('degraded', 'store failing') : tag('healthy', 'serving');
 }
@@ -39,7 +42,7 @@ function bytes(title, of) {
 }
 
 /** @param {Cluster} c */
-const brokerTable = c => sortable('brokers', c.brokers, [
+const brokerTable = c => searchable('brokers', 'Find a broker or zone', c.brokers, b => [String(b.id), b.name, b.zone], [
   ['Broker', b => [h('b', String(b.id)), h('small.below', kind(b)), h('small.narrow', addresses(b), b.zone && name(b.zone)), h('div.narrow', state(b))], 'short', b => b.id],
   ['State', state, 'wide'], ['Advertised addresses', addresses, 'wide'], ['Zone', b => (b.zone ? name(b.zone) : dash), 'wide', b => b.zone],
   ['Connections', b => exact(b.usage?.connections ?? -1), 'num.wide', b => b.usage?.connections ?? -1],
@@ -47,18 +50,25 @@ const brokerTable = c => sortable('brokers', c.brokers, [
 ], { initial: { key: 'Broker', descending: false } });
 
 /** @param {Cluster} c */
-const summary = c => h('section.card.figures', facts([
-  ['Serving', `${serving(c).length} of ${c.brokers.length}`], ['Zones', zones(c) ? exact(zones(c)) : 'not set'],
-  ['Connections', exact(total(c.brokers, u => u.connections))],
-  ['Bytes in', flow(total(c.brokers, u => rate(u.recent, n => n.produced_bytes)))],
-  ['Bytes out', flow(total(c.brokers, u => rate(u.recent, n => n.fetched_bytes)))],
-]));
+function summary(c) {
+  const partial = isPartial(c.brokers), unknown = c.brokers.filter(isUnknown).length;
+  return h('section.card.figures', facts([
+    ['Serving', leaderless() ? 'unknown' : atLeast(`${serving(c).length} of ${c.brokers.length}`, unknown > 0)],
+    ['Zones', zones(c) ? exact(zones(c)) : 'not set'],
+    ['Connections', atLeast(exact(total(c.brokers, u => u.connections)), partial)],
+    ['Bytes in', atLeast(flow(total(c.brokers, u => rate(u.recent, n => n.produced_bytes))), partial)],
+    ['Bytes out', atLeast(flow(total(c.brokers, u => rate(u.recent, n => n.fetched_bytes))), partial)],
+  ]));
+}
 
 /** @param {Cluster} c */
 export function brokersTile(c) {
-  const fenced = c.brokers.length - serving(c).length, diskless = c.brokers.filter(b => b.diskless).length;
-  const words = [zones(c) > 0 && count(zones(c), 'zone'), diskless > 0 && `${diskless} stateless`, count(total(c.brokers, u => u.connections), 'connection')];
-  return tile('brokers', 'Brokers', fenced > 0 && tag('degraded', `${fenced} fenced`), `${serving(c).length} serving`, words.filter(Boolean).join(', '));
+  if (leaderless()) return tile('brokers', 'Brokers', false, 'Unknown', `${count(c.brokers.length, 'broker')}; their state requires a leader`);
+  const fenced = c.brokers.filter(b => b.fenced).length, unknown = c.brokers.filter(isUnknown).length, diskless = c.brokers.filter(b => b.diskless).length;
+  const connections = atLeast(count(total(c.brokers, u => u.connections), 'connection'), isPartial(c.brokers));
+  const words = [zones(c) > 0 && count(zones(c), 'zone'), diskless > 0 && `${diskless} stateless`, connections];
+  return tile('brokers', 'Brokers', [fenced > 0 && tag('degraded', `${fenced} fenced`), unknown > 0 && tag('', `${unknown} unknown`)],
+    `${serving(c).length} serving`, words.filter(Boolean).join(', '));
 }
 
 /** @returns {View} */

@@ -4,10 +4,12 @@
 /** @import {Process} from './usage.js' */
 import { batchesSection, changePrices, crossZoneSection, estimate, itemTable, monthlyCost, priceForm, priceWarning, topicCosts } from './cost.js';
 import { h } from './dom.js';
-import { about, capital, count, dash, exact, latency, size, span } from './format.js';
+import { about, atLeast, capital, count, dash, exact, latency, size, span } from './format.js';
+import { lostSection } from './lost.js';
 import { empty, facts, from, heading, name, prose, section, table, tag, tile } from './parts.js';
+import { searchable } from './sorting.js';
 import { surveyed, surveyFeed } from './survey.js';
-import { cluster, meanTime, processes, rate, total } from './usage.js';
+import { cluster, isPartial, meanTime, processes, rate, total } from './usage.js';
 
 const kinds = /** @type {const} */ (['put', 'get', 'list', 'delete']);
 /** @type {Record<string, string>} */
@@ -43,7 +45,7 @@ export function bucketTiles(c, o) {
   if (all.length === 0) return tile('bucket', 'Bucket', false, 'None', 'No node has an object store');
   const times = kinds.slice(0, 2).filter(kind => meanTime(all, kind) >= 0).map(kind => `${kind.toUpperCase()} ${latency(meanTime(all, kind))}`);
   return [
-    tile('bucket', 'Bucket', state(all), counted ? size(o.bytes) : dash, [...times, `${perSecond(all, kinds)} requests/s`].join(', ')),
+    tile('bucket', 'Bucket', state(all), counted ? size(o.bytes) : dash, [...times, atLeast(`${perSecond(all, kinds)} requests/s`, isPartial(processes(c)))].join(', ')),
     tile('bucket', 'Monthly cost', measuredMs(c) < settledMs ? `rough: from ${measured(c)}` : 'estimate', monthlyCost(estimate.value),
       costCaption(estimate.value)),
   ];
@@ -60,13 +62,13 @@ const summary = (c, o) => h('section.card.figures', facts([
 const problems = c => h('div', processes(c).map(p => p.usage?.store_problem && h('p.caveat', h('b', name(p.name)), ': ', prose(capital(p.usage.store_problem)))));
 
 /** @param {Cluster} c */
-const requests = c => section('Requests', `Whole cluster, last ${measured(c)}`, table([...kinds], [
+const requests = c => section('Requests', `${isPartial(processes(c)) ? 'Only the nodes and brokers that report' : 'Whole cluster'}, last ${measured(c)}`, table([...kinds], [
   ['Request', kind => kind.toUpperCase()], ['Per second', kind => perSecond(users(c), [kind]), 'num'],
   ['Average', kind => latency(meanTime(users(c), kind)), 'num'], ['Failed', kind => failed(users(c), [kind]), 'num'],
 ]));
 
 /** @param {Cluster} c */
-const byProcess = c => section('By node and broker', false, table(processes(c), [
+const byProcess = c => section('By node and broker', false, searchable('processes', 'Find a node or broker', processes(c), p => [p.name], [
   ['Name', p => name(p.name)], ['State', p => state([p])], ['Requests/s', p => (p.usage ? perSecond([p], kinds) : dash), 'num'],
   ['PUT latency', p => latency(meanTime([p], 'put')), 'num.wide'], ['GET latency', p => latency(meanTime([p], 'get')), 'num.wide'],
   ['Failed', p => (p.usage ? failed([p], kinds) : dash), 'num.wide'],
@@ -79,16 +81,22 @@ function costCaption(e) {
 }
 
 /** @param {Estimate} e */
+function billNote(e) {
+  if (!e.priced) return 'A directory has no price; set one below';
+  return `${e.silent > 0 ? capital(monthlyCost(e)) : `About ${monthlyCost(e)}`}, without machines`;
+}
+
+/** @param {Estimate} e */
 const leftOut = e => e.silent > 0 && ` It omits ${count(e.silent, 'process', 'processes')} without a report.`;
 
 /** @param {Estimate} e */
 const costs = e => h('div',
-  section('Cost of the next 30 days', e.priced ? `About ${monthlyCost(e)}, without machines` : 'A directory has no price; set one below',
+  section('Cost of the next 30 days', billNote(e),
     priceWarning(e),
     h('p.note.lead', `If traffic continues as in the last ${span(e.measured_ms)}, and topics grow at their current rate up to their retention.`,
       leftOut(e)), itemTable(e)),
   section('Prices', 'Preset to AWS list prices; changes stay in this browser', priceForm()),
-  section('Cost by topic', 'The 100 most expensive',
+  section('Cost by topic', 'The most expensive first',
     h('p.note.lead', 'Topics share objects, so requests are divided by the bytes written.'), topicCosts(e)),
   batchesSection(e),
   crossZoneSection());
@@ -97,7 +105,7 @@ const costs = e => h('div',
 export function costsView() {
   /** @param {Estimate} e */
   const body = e => [
-    section('Cost of the next 30 days', e.priced ? `About ${monthlyCost(e)}, without machines` : 'A directory has no price; set one below',
+    section('Cost of the next 30 days', billNote(e),
       priceWarning(e),
       h('p.note.lead', 'If your topics grow at their current rate up to their retention. Topics share objects, so requests are divided by the bytes written.',
         leftOut(e)),
@@ -113,6 +121,6 @@ export function costsView() {
 export function bucketView() {
   const survey = surveyFeed({ limit: 1 });
   const draw = () => [heading('Bucket', 'The object store that holds the records.'), from(cluster, c => (users(c).length === 0 ? empty(prose(noStore))
-    : surveyed(survey, o => [problems(c), summary(c, o), from(estimate, costs), requests(c), byProcess(c)])))];
+    : surveyed(survey, o => [problems(c), summary(c, o), h('div', lostSection()), from(estimate, costs), requests(c), byProcess(c)])))];
   return { title: 'Bucket', feeds: [cluster, survey, estimate], draw, handle: changePrices };
 }

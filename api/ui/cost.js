@@ -4,7 +4,8 @@
 import { read } from './api.js';
 import { h, set } from './dom.js';
 import { Feed } from './feed.js';
-import { about, count, dash, flow, money, size } from './format.js';
+import { about, atLeast, billedSize, capital, count, dash, flow, money, size } from './format.js';
+import { finder, pager, pageRows, positionOf } from './paging.js';
 import { button, empty, labelled, link, name, prose, section, share, table, to } from './parts.js';
 
 const pricesKey = 'cpnode.prices';
@@ -14,20 +15,32 @@ const listPrices = { storage: 0.023, put: 0.005, get: 0.0004, zones: 0.02 };
 const labels = { storage: 'Storage, $ per GB-month', put: 'PUT and LIST, $ per 1,000', get: 'GET, $ per 1,000', zones: 'Cross-zone, $ per GB' };
 const priceNames = /** @type {(keyof typeof listPrices)[]} */ (Object.keys(listPrices));
 
-/** The user's own price, or nothing. @param {keyof typeof listPrices} what */
-function price(what) {
-  const own = parseFloat(localStorage.getItem(`${pricesKey}.${what}`) ?? '');
-  return own >= 0 && own <= 1e6 ? String(own) : '';
+const maxPrice = 1e6;
+
+/** Accepts what the flags of `cpnode cost` accept. An empty field means the list price. @param {string} text */
+function isPrice(text) {
+  const number = text.trim().replace(/^\$/, '');
+  return text.trim() === '' || text.length <= 32 && /^(\d+\.?\d*|\.\d+)(e[+-]?\d+)?$/i.test(number) && Number(number) <= maxPrice;
 }
 
-/** @type {Feed<Estimate>} */
-export const estimate = new Feed(
-  () => read('get-cost', { storage_price: price('storage'), put_price: price('put'), get_price: price('get'), zone_price: price('zones'), limit: 100 }),
-  e => (e.ready ? 2000 : 200));
+/** The user's own price, or nothing. @param {string} what */
+function price(what) {
+  const own = localStorage.getItem(`${pricesKey}.${what}`) ?? '';
+  return isPrice(own) ? own.trim() : '';
+}
+
+/** @type {Feed<Estimate>} The node ranks all topics, so it is asked less often if there are thousands. */
+export const estimate = new Feed(() => read('get-cost', {
+  storage_price: price('storage'), put_price: price('put'), get_price: price('get'), zone_price: price('zones'), limit: pageRows, ...positionOf('costs'),
+}), e => (e.ready ? 2000 + (e.matching_topics ?? 0) / 2 : 200)).paged();
+
+/** @param {string} what */
+const priceField = what => document.querySelector(`.prices [name=${what}]`);
 
 /** @param {Event} event */
 export function changePrices({ type, target }) {
-  if (type === 'input' && target instanceof HTMLInputElement) localStorage.setItem(`${pricesKey}.${target.name}`, target.value);
+  if (!(target instanceof Element) || !target.closest('.prices')) return;
+  if (type === 'input' && target instanceof HTMLInputElement && isPrice(target.value)) localStorage.setItem(`${pricesKey}.${target.name}`, target.value);
   if (type === 'click' && target instanceof HTMLButtonElement && target.name === 'list-prices') {
     for (const input of target.form?.querySelectorAll('input') ?? []) {
       input.value = String(listPrices[/** @type {keyof typeof listPrices} */ (input.name)]);
@@ -38,10 +51,20 @@ export function changePrices({ type, target }) {
   estimate.hurry();
 }
 
-export const priceForm = () => h('form.card.controls.prices',
-  priceNames.map(what => labelled(labels[what],
-    set(h('input'), { type: 'number', name: what, min: 0, step: 'any', value: price(what) || listPrices[what] }))),
-  button('list-prices', 'Use list prices'));
+export function priceForm() {
+  const rejected = priceNames.filter(what => {
+    const input = priceField(what);
+    return input instanceof HTMLInputElement && !isPrice(input.value);
+  });
+  return h('form.card.controls.prices',
+    priceNames.map(what => labelled(labels[what], set(h('input'), {
+      inputmode: 'decimal', autocomplete: 'off', name: what, value: price(what) || listPrices[what], placeholder: listPrices[what],
+      'aria-invalid': rejected.includes(what) && 'true',
+    }))),
+    button('list-prices', 'Use list prices'),
+    set(h('div.refused', rejected.map(what => h('p',
+      `${labels[what]}: enter a number from 0 to 1000000, such as ${listPrices[what]}. The estimate still uses ${price(what) || listPrices[what]}.`))), { role: 'alert' }));
+}
 
 /** @param {Estimate} e @param {number} cents */
 const cost = (e, cents) => (e.priced ? money(cents / 100) : dash);
@@ -49,7 +72,7 @@ const cost = (e, cents) => (e.priced ? money(cents / 100) : dash);
 /** @param {Estimate | undefined} e */
 export function monthlyCost(e) {
   if (!e?.ready) return dash;
-  return e.priced ? cost(e, e.bill.cents) : 'None';
+  return e.priced ? atLeast(cost(e, e.bill.cents), e.silent > 0) : 'None';
 }
 
 /** Shown only while the bill has prices of AWS for the store of another provider. @param {Estimate} e */
@@ -58,7 +81,7 @@ export const priceWarning = e => !!e.price_warning && h('p.note.lead', h('b', e.
 /** @param {Estimate['items'][number]} item */
 function amount({ cause, amount }) {
   if (cause === 'requests') return about(amount);
-  return cause === 'storage' ? `${size(amount)} on average` : `${size(amount)} cross-zone`;
+  return cause === 'storage' ? `${billedSize(amount)} on average` : `${billedSize(amount)} cross-zone`;
 }
 
 /** @param {Estimate} e */
@@ -68,11 +91,18 @@ export const itemTable = e => table(e.items, [
 ]);
 
 /** @param {Estimate} e */
-export const topicCosts = e => (e.topics.length === 0 ? empty('No topics yet.') : table(e.topics, [
-  ['Topic', t => name(t.topic_name)], ['Written', t => flow(t.bytes_per_second), 'num.wide'], ['30-day average', t => size(t.month_bytes), 'num'],
+export const topicCosts = e => [
+  finder('costs', 'Find a topic', e.matching_topics ?? 0),
+  e.matching_topics ? topicTable(e) : empty(positionOf('costs').match ? 'No matching topics.' : 'No topics yet.'),
+  pager('costs', e.matching_topics ?? 0),
+];
+
+/** @param {Estimate} e */
+const topicTable = e => table(e.topics, [
+  ['Topic', t => name(t.topic_name)], ['Written', t => flow(t.bytes_per_second), 'num.wide'], ['30-day average', t => billedSize(t.month_bytes), 'num'],
   ['Storage', t => cost(e, t.bill.storage_cents), 'num.wide'], ['Requests', t => cost(e, t.bill.request_cents), 'num.wide'],
   ['Zones', t => cost(e, t.bill.zone_cents), 'num.wide'], ['Cost', t => h('b', cost(e, t.bill.cents)), 'num'],
-], t => to('topic', { name: t.topic_name })));
+], t => to('topic', { name: t.topic_name }));
 
 /** Shown only while a topic has many record batches. @param {Estimate} e */
 export function batchesSection(e) {
@@ -89,7 +119,7 @@ export function batchesSection(e) {
 export function crossZoneSection() {
   const e = estimate.value;
   if (!e?.clients.length) return false;
-  return section('Clients with cross-zone traffic', 'Whole cluster, last 5 to 10 min', [...new Set(e.clients.map(c => c.cure))].map(cure => h('div.remedy',
+  return section('Clients with cross-zone traffic', `${e.more_clients ? 'Only the busiest clients' : 'Whole cluster'}, last 5 to 10 min`, [...new Set(e.clients.map(c => c.cure))].map(cure => h('div.remedy',
     table(e.clients.filter(c => c.cure === cure), [
       ['Client ID', c => name(c.client_id)], ['Zone', c => (c.zone ? name(c.zone) : h('i', 'unknown'))],
       ['Produces', c => flow(c.produce_bytes_per_second), 'num.wide'], ['Fetches', c => flow(c.fetch_bytes_per_second), 'num.wide'],
@@ -102,5 +132,5 @@ export function crossZoneSection() {
 export function crossZoneNote() {
   const clients = estimate.value?.clients.length;
   return !!clients && section('Cross-zone traffic', false,
-    empty(`${count(clients, 'client')} may cause cross-zone traffic. `, link(to('bucket'), 'See what it costs, and how to avoid it.')));
+    empty(`${capital(atLeast(count(clients, 'client'), estimate.value?.more_clients))} may cause cross-zone traffic. `, link(to('bucket'), 'See what it costs, and how to avoid it.')));
 }

@@ -7,10 +7,9 @@ import { h } from './dom.js';
 import { Feed } from './feed.js';
 import { count, dateAndTime, exact } from './format.js';
 import { undeleteTopic } from './forms.js';
-import { empty, from, heading, name, prose, section, table } from './parts.js';
+import { empty, from, heading, name, section } from './parts.js';
+import { searchable } from './sorting.js';
 import { may, partialNote } from './viewer.js';
-
-const mostRows = 500;
 
 /** The topics that the user may describe, latest deletion first. */
 async function listDeleted() {
@@ -27,14 +26,12 @@ async function listDeleted() {
 }
 
 /** @param {ListedTopic[]} topics */
-const rows = topics => (topics.length === 0 ? empty('No deleted topic can be restored.') : [
-  table(topics.slice(0, mostRows), [
+const rows = topics => (topics.length === 0 ? empty('No deleted topic can be restored.')
+  : searchable('trash', 'Find a deleted topic', topics, t => [t.topic_name, t.topic_id], [
     ['Topic', t => [name(t.topic_name), h('small.below', t.topic_id)]], ['Partitions', t => exact(t.partitions), 'num.wide'],
     ['Deleted', t => dateAndTime(t.deleted_at), 'wide'], ['Restorable until', t => dateAndTime(t.purge_at ?? -1), 'wraps'],
     ['Action', t => may('undelete-topic') && actionButton('restore', 'Restore', t.topic_id), 'num'],
-  ]),
-  topics.length > mostRows && h('p.cut', prose('`cpnode topic list --deleted` also shows topics that were deleted earlier.')),
-]);
+  ]));
 
 /** @returns {View} */
 export function deletedView() {

@@ -3,7 +3,7 @@
 /** @import {Child} from './dom.js' */
 /** @import {DeadLetters} from './types.js' */
 import { h, set } from './dom.js';
-import { about, capital, exact } from './format.js';
+import { about, atLeast, capital, dash, exact } from './format.js';
 import { facts, link, name, prose, section, tag, to } from './parts.js';
 import { problems } from './problems.js';
 
@@ -12,23 +12,30 @@ const period = 'in the last 5 to 10 min';
 /** @param {string} group @param {string} event */
 const recent = (group, event) => problems.value?.failed?.find(f => f.group_id === group && f.event === event)?.records ?? 0;
 
+const isIncomplete = () => problems.value?.incomplete?.failed;
+
+/** @param {string} group @param {string} event */
+const figure = (group, event) => (problems.value ? atLeast(exact(recent(group, event)), isIncomplete()) : dash);
+
 /** Failed records are finished, so they do not count as lag. @param {string} group */
 export function failureTag(group) {
   const failed = recent(group, 'rejected') + recent(group, 'exhausted');
-  return failed > 0 && set(tag('degraded', `${about(failed)} failed`), { title: `Records that were rejected or reached the delivery limit ${period}.` });
+  if (failed === 0) return isIncomplete() && set(tag('', 'failures unknown'), { title: 'The counts of some brokers are missing.' });
+  return set(tag('degraded', `${atLeast(about(failed), isIncomplete())} failed`), { title: `Records that were rejected or reached the delivery limit ${period}.` });
 }
 
 /** @param {string} group @param {DeadLetters} d @returns {[string, Child][]} */
 const deadLetterFacts = (group, d) => [
-  ['Dead-lettered', exact(recent(group, 'dead_lettered'))], ['Waiting now', exact(d.waiting)],
+  ['Dead-lettered', figure(group, 'dead_lettered')], ['Waiting now', atLeast(exact(d.waiting), d.incomplete)],
   ['Dead-letter topic', link(to('topic', { name: d.topic, field: 'header.__dlq.errors.group', filter: group }), name(d.topic))],
 ];
 
 /** @param {string} group @param {DeadLetters | undefined} d */
-export const failureSection = (group, d) => section('Failed records', capital(period),
+export const failureSection = (group, d) => section('Failed records',
+  [capital(period), isIncomplete() && '; the counts of some brokers are missing'],
   d?.problem && h('p.caveat', prose(`${capital(d.problem)}.`)),
   h('div.card.pairs', facts([
-    ['Rejected', exact(recent(group, 'rejected'))], ['At the delivery limit', exact(recent(group, 'exhausted'))],
+    ['Rejected', figure(group, 'rejected')], ['At the delivery limit', figure(group, 'exhausted')],
     ...(d ? deadLetterFacts(group, d) : []),
   ])),
   !d && h('p.note.legend', prose('Failed records are dropped. To keep them, set `errors.deadletterqueue.topic.name` in the group’s configuration.')));

@@ -11,6 +11,8 @@ export class Feed {
   /** @type {Refusal | undefined} */
   error;
   answeredAt = 0;
+  /** Whether the request depends on the page, the search or the order of a list. */
+  followsLists = false;
   #dueAt = 0;
   #asking = false;
   #hurried = false;
@@ -19,6 +21,12 @@ export class Feed {
   constructor(ask, pauseMs = () => 2000) {
     this.ask = ask;
     this.pauseMs = pauseMs;
+  }
+
+  /** Sets followsLists. */
+  paged() {
+    this.followsLists = true;
+    return this;
   }
 
   get due() {

@@ -4,12 +4,23 @@
 export const dash = '–';
 const whole = new Intl.NumberFormat('en', { maximumFractionDigits: 0 });
 const compact = new Intl.NumberFormat('en', { notation: 'compact', maximumSignificantDigits: 3 });
+const fine = new Intl.NumberFormat('en', { maximumFractionDigits: 3 });
+
+const exactKey = 'cpnode.exact';
+/** Whether counts, sizes and durations are shown without rounding. The browser keeps the choice. */
+export let showsExact = localStorage.getItem(exactKey) === 'true';
+
+export function toggleExact() {
+  showsExact = !showsExact;
+  localStorage.setItem(exactKey, String(showsExact));
+}
 
 /** @param {number} n */
 export const exact = n => (n >= 0 ? whole.format(n) : dash);
 
 /** @param {number} n */
 export function about(n) {
+  if (showsExact) return n >= 0 ? fine.format(n) : dash;
   if (n > 0 && n < 10) return String(Number(n.toPrecision(2)));
   return n >= 1e6 ? compact.format(n) : exact(n);
 }
@@ -17,13 +28,25 @@ export function about(n) {
 /** @param {number} n @param {string} one @param {string} [many] */
 export const count = (n, one, many = `${one}s`) => `${about(n)} ${n === 1 ? one : many}`;
 
-/** @param {number} bytes */
-export function size(bytes) {
+/** @param {number} bytes @param {number} base @param {string[]} units */
+function inUnits(bytes, base, units) {
   if (!(bytes >= 0)) return dash;
-  const units = ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB'];
+  if (showsExact) return `${exact(bytes)} B`;
   let unit = 0;
-  for (; bytes >= 1000 && unit < units.length - 1; unit++) bytes /= 1024;
+  for (; bytes >= 1000 && unit < units.length - 1; unit++) bytes /= base;
   return `${bytes.toFixed(unit > 0 && bytes < 100 ? 1 : 0)} ${units[unit]}`;
+}
+
+/** @param {number} bytes */
+export const size = bytes => inUnits(bytes, 1024, ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB']);
+
+/** A size in the decimal units of prices. @param {number} bytes */
+export const billedSize = bytes => inUnits(bytes, 1000, ['B', 'kB', 'MB', 'GB', 'TB', 'PB']);
+
+/** Marks a figure that omits something. A lower bound of zero is no information. @param {string} figure @param {boolean | undefined} isLowerBound */
+export function atLeast(figure, isLowerBound) {
+  if (!isLowerBound || figure === dash) return figure;
+  return figure === '0' ? 'unknown' : `at least ${figure}`;
 }
 
 /** @param {number} bytesPerSecond */
@@ -35,6 +58,7 @@ export const perSecond = (n, windowMs) => (windowMs > 0 ? about(n * 1000 / windo
 /** A long time, to the second at best. @param {number} ms */
 export function span(ms) {
   const s = Math.max(0, Math.round(ms / 1000)), min = Math.floor(s / 60), hours = Math.floor(min / 60);
+  if (showsExact) return [hours > 0 && `${exact(hours)} h`, min > 0 && `${min % 60} min`, `${s % 60} s`].filter(Boolean).join(' ');
   if (s < 100) return `${s} s`;
   if (min < 60) return `${Math.round(s / 60)} min`;
   if (hours < 6) return `${hours} h ${min % 60} min`;
@@ -70,6 +94,12 @@ export const zone = ms => (moment(ms) === dash ? '' : zoneName.formatToParts(ms)
 
 /** To the second. @param {number} ms since 1970 */
 export const dateAndTime = ms => `${moment(ms).slice(0, 19)} ${zone(ms)}`;
+
+/** Converts the UTC times in a message of the node to the browser's time zone. @param {string} text */
+export const withLocalTimes = text => text.replace(/(?<![\w/=-])\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?Z(?![\w/])/g, (time, fraction = '') => {
+  const ms = Date.parse(time);
+  return ms >= 0 ? `${moment(ms).slice(0, 19)}${fraction} ${zone(ms)}` : time;
+});
 
 /** To the minute. @param {number} ms since 1970 */
 export const timeOfDay = ms => `${moment(ms).slice(11, 16)} ${zone(ms)}`;

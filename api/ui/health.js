@@ -5,8 +5,9 @@
 import { read, stalenessMs } from './api.js';
 import { h, set } from './dom.js';
 import { Feed } from './feed.js';
-import { capital, count, dash, exact, size, span } from './format.js';
+import { capital, count, dash, dateAndTime, exact, size, span } from './format.js';
 import { empty, facts, from, heading, link, prose, section, tag, to } from './parts.js';
+import { seesCluster } from './viewer.js';
 
 /** @type {Map<string, string>} Where the nodes serve their pages, for the time when no leader says it. */
 const addresses = new Map();
@@ -23,6 +24,10 @@ export const health = new Feed(async () => {
 }, () => 1000);
 
 export const silent = () => health.error?.status === 0;
+/** Whether no leader responds to the node. The state of brokers is then unknown. */
+export const leaderless = () => health.value?.status.complete === false;
+/** Whether the node's state may be missing recent changes. */
+export const stale = () => leaderless() || !!health.value && (stalenessMs < 0 || stalenessMs >= 5000);
 export const thisNode = () => (health.value ? `node ${health.value.node_id}` : 'this node');
 
 /** @param {string} id @param {string} text */
@@ -43,8 +48,8 @@ export function verdict() {
   if (silent()) return { tone: 'silent', words: `No contact with ${thisNode()}` };
   if (!health.value?.verdict) return undefined; // it is not for every user
   const problems = health.value.findings.filter(f => f.severity !== 'healthy');
-  const words = problems.length > 1 ? `${problems.length} nodes need attention` : problems[0]?.title ?? 'healthy';
-  return { tone: health.value.verdict, words: capital(words) };
+  const others = problems.length > 1 ? `, and ${count(problems.length - 1, 'more problem')}` : '';
+  return { tone: health.value.verdict, words: capital(problems[0]?.title ?? 'healthy') + others };
 }
 
 /** @type {Record<string, string>} */
@@ -59,9 +64,9 @@ function margin(s) {
 
 /** @param {Finding} f @param {boolean} titled @param {boolean} [repeated] whether an earlier finding has the same remedy */
 function finding(f, titled, repeated) {
-  if (f.severity === 'healthy') return h('p.finding.note', `${capital(f.title)}: ${f.cause}. `, !repeated && prose(f.cure));
+  if (f.severity === 'healthy') return h('p.finding.note', prose(`${capital(f.title)}: ${f.cause}. `), !repeated && prose(f.cure));
   return h('div.finding', titled && h('h2', capital(f.title)), facts([
-    ['Cause', f.cause], ['Remedy', repeated ? 'The same as above.' : prose(f.cure)], ['Problem code', h('code', f.code)],
+    ['Cause', prose(f.cause)], ['Remedy', repeated ? 'The same as above.' : prose(f.cure)], ['Problem code', h('code', f.code)],
   ]));
 }
 
@@ -79,12 +84,13 @@ export function verdictPanel() {
     now?.findings.map((f, i, all) => finding(f, capital(f.title) !== v.words, all.findIndex(other => other.cure === f.cure) < i)));
 }
 
-/** Says that the numbers are old, if they are. @param {boolean} home where the verdict says the worst of it */
+/** Says that the numbers are old, if they are. @param {boolean} home where the verdict reports a node that is unreachable */
 export function caveat(home) {
   if (silent()) return !home && h('p.caveat', `${verdict()?.words}. `, lostContact());
-  if (stalenessMs >= 0 && stalenessMs < 5000 || home && !health.value?.status.complete) return false;
-  const since = stalenessMs < 0 ? 'since it started' : `for ${span(stalenessMs)}`;
-  return h('p.caveat', `${capital(thisNode())} has not been in sync with a leader ${since}. Its data may be stale.`);
+  if (!stale()) return false;
+  const since = stalenessMs < 0 ? 'since it started' : `since ${dateAndTime(health.answeredAt - stalenessMs)}`;
+  return h('p.caveat', h('b', 'Stale data. '), `${capital(thisNode())} has not been in sync with a leader ${since}, so the figures below may be out of date.`,
+    leaderless() && !seesCluster() && ' Clients may be unable to write.');
 }
 
 /** @param {Member} m @param {Status} s */

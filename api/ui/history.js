@@ -4,6 +4,7 @@
 import { ask } from './api.js';
 import { h, set } from './dom.js';
 import { Feed } from './feed.js';
+import { choice } from './fields.js';
 import { capital, dash, span, timeOfDay } from './format.js';
 import { empty, from, section } from './parts.js';
 
@@ -16,11 +17,24 @@ export const historyFeed = subject => new Feed(() => ask('history', subject), ()
 
 export const clusterHistory = historyFeed({});
 
-/** How many steps ago the first value was recorded. All charts of a history span the same time. @param {History} history */
-const recordedSteps = history => Math.max(0, ...Object.values(history.series).map((values = []) => {
+/** @type {Record<string, string>} By their minutes. */
+const ranges = { 5: 'Last 5 min', 15: 'Last 15 min', 30: 'Last 30 min', 60: 'Last hour' };
+/** The time range of all charts. */
+let rangeMinutes = '60';
+
+/** Reports whether the control was the time range. @param {HTMLSelectElement} control */
+export function chooseRange(control) {
+  if (control.name === 'chart-range') rangeMinutes = control.value;
+  return control.name === 'chart-range';
+}
+
+export const rangeChoice = () => set(choice(ranges, rangeMinutes), { name: 'chart-range', 'aria-label': 'Time range of the charts' });
+
+/** How many steps of the time range have been recorded. All charts of a history span the same time. @param {History} history */
+const recordedSteps = history => Math.min(Number(rangeMinutes) * 60_000 / history.step_ms, Math.max(0, ...Object.values(history.series).map((values = []) => {
   const first = values.findIndex(v => v >= 0);
   return first < 0 ? 0 : values.length - first;
-}));
+})));
 
 /** @param {History} history */
 const recordedTime = history => span(recordedSteps(history) * history.step_ms);
@@ -50,7 +64,7 @@ export function chart(history, name, show) {
 }
 
 /** @param {Feed<History>} feed @param {[title: string, series: string, show: Show][]} charts */
-export const historySection = (feed, charts) => section('History', 'In steps of 30 s, for up to an hour', feed.error?.status === 403 ? empty(`${capital(feed.error.message)}.`) : from(feed, history => {
+export const historySection = (feed, charts) => section('History', ['In steps of 30 s', rangeChoice()], feed.error?.status === 403 ? empty(`${capital(feed.error.message)}.`) : from(feed, history => {
   if (history.omitted) return empty('Not recorded: this node keeps the history of 2,000 topics and 2,000 groups.');
   if (recordedSteps(history) === 0) return empty('The charts begin within a minute.');
   return h('div.cards', charts.map(([title, series, show]) => {

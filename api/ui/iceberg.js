@@ -2,13 +2,14 @@
 // The Iceberg table of a topic.
 /** @import {IcebergColumn, IcebergField, IcebergMetadata, IcebergTable, TableGlue, TablePartition, TableRows} from './types.js' */
 /** @import {Child} from './dom.js' */
+import { actionButton } from './action.js';
 import { ask, read, request } from './api.js';
 import { h, set } from './dom.js';
 import { engines } from './engines.js';
 import { Feed } from './feed.js';
-import { about, count, dash, dateAndTime, exact, size, span } from './format.js';
+import { about, count, dash, dateAndTime, exact, size, span, withLocalTimes } from './format.js';
 import { denied, empty, facts, from, prose, section, table, tag } from './parts.js';
-import { listRows } from './survey.js';
+import { searchable, sortable } from './sorting.js';
 
 /** The response has all partitions, so a topic with thousands is asked less often. @param {string} topic @returns {Feed<IcebergTable>} */
 export const tableFeed = topic => new Feed(() => read('describe-table', { topic_name: topic }), t => 2000 + 3 * t.partitions.length);
@@ -87,7 +88,7 @@ const splits = t => !t.missed?.fields.some(field => field.cause === 'split') && 
 
 /** @param {IcebergTable} t */
 const faults = t => [
-  t.problem && h('p.caveat', h('b', 'New records do not reach the table: '), t.problem),
+  t.problem && h('p.caveat', h('b', 'New records do not reach the table: '), prose(t.problem)),
   t.damage?.trim().split('\n').map(line => h('p.caveat', h('b', 'Missing or corrupt: '), line)),
   t.missed && h('p.caveat', h('b', `${count(t.missed.rows, 'row')} at most, missing or incomplete. `), 'Query results are wrong:'),
   t.missed?.fields.map(field => h('p.caveat', h('b', field.name ? `${field.name}: ` : 'Whole records: '), remedy(t, field.text), '.')),
@@ -103,7 +104,7 @@ const servedErasures = t => (t.erased ?? 0) + (t.glue?.waiting_erasures ?? 0);
 
 /** @param {TableGlue} [glue] */
 const glueCaveats = glue => glue && [
-  glue.problem && h('p.caveat', h('b', 'Glue is out of date: '), glue.problem),
+  glue.problem && h('p.caveat', h('b', 'Glue is out of date: '), prose(glue.problem)),
   glue.waiting_erasures !== undefined && h('p.caveat',
     `Waiting for Glue, which may still show the rows: ${count(glue.waiting_erasures, 'erasure')}.`),
   glue.restored_at !== undefined && h('p.caveat',
@@ -141,12 +142,11 @@ function gaps(partitions) {
   const passed = partitions.filter(p => p.passed > 0);
   if (passed.length === 0) return false;
   return section('Gaps', 'Offsets that were deleted or compacted before the table received them',
-    table(passed.slice(0, listRows), [
+    sortable('gaps', passed, [
       ['Partition', p => String(p.partition)],
       ['Offsets missed', p => exact(p.passed), 'num'],
       ['Latest gap', p => `${exact(p.gap_from)} to ${exact(p.gap_to - 1)}`, 'num'],
-    ]),
-    passed.length > listRows && h('p.more', prose(`\`cpnode table describe -o json\` lists all ${exact(passed.length)} partitions.`)));
+    ]));
 }
 
 /** @param {IcebergTable} t @param {number} now by the cluster's clock @returns {Child} */
@@ -177,14 +177,17 @@ const wideningCaveat = widening => widening && h('p.caveat', h('b', 'Widening: '
   `${exact(widening.done)} of ${count(widening.files, 'file')} done. New rows wait, and queries see the old columns.`);
 
 /** @param {IcebergMetadata} metadata */
-const columnTable = ({ columns }) => (columns.length === 0 ? empty('Loading…') : table(columns, [
+const columnTable = ({ columns }) => (columns.length === 0 ? empty('Loading…') : searchable('columns', 'Find a column', columns, c => [c.name], [
   ['Column', c => h('code', c.name), 'breaks'], ['Type', c => c.type, 'breaks'], ['Note', c => c.doc || dash, 'wide.breaks'],
 ]));
 
-/** @param {TableRows | undefined} shown @returns {Child} */
-function rowTable(shown) {
+/** @param {TableRows | undefined} shown @param {IcebergColumn[]} [columns] @returns {Child} */
+function rowTable(shown, columns = []) {
   if (!shown?.rows.length) return empty('The table has no rows.');
-  const rows = table(shown.rows, shown.columns.map((title, i) => [title, row => (row[i] === null ? h('i', 'null') : h('bdi', row[i]))]));
+  const instants = new Set(['_timestamp', ...columns.filter(c => c.type.startsWith('timestamptz')).map(c => c.name)]);
+  /** @param {string} column @param {string | null} text */
+  const cell = (column, text) => (text === null ? h('i', 'null') : h('bdi', instants.has(column) ? withLocalTimes(text) : text));
+  const rows = table(shown.rows, shown.columns.map((title, i) => [title, row => cell(title, row[i])]));
   return [
     // The table may be wider than the page, and a keyboard can scroll only what has the focus.
     set(h('div.rows', rows), { tabindex: '0' }),
@@ -204,18 +207,21 @@ function formatHint(t, columns = []) {
 /**
  * @param {Feed<IcebergTable>} feed @param {Feed<IcebergMetadata>} columns @param {Feed<TableRows | undefined>} rows
  * @param {string} topic @param {number} now by the cluster's clock @param {boolean} [mayRead] undefined until it is known
+ * @param {boolean} [mayAlter]
  */
-export function tableTab(feed, columns, rows, topic, now, mayRead) {
+export function tableTab(feed, columns, rows, topic, now, mayRead, mayAlter) {
   const grant = `--allow read --topic ${topic}`;
   /** @param {IcebergTable} t */
   const contents = t => (mayRead === false ? denied(new Error('The rows and columns need the permission read'), grant) : [
-    section('First rows', 'Up to 20, in no particular order', from(rows, rowTable, grant), formatHint(t, columns.value?.columns)),
+    section('First rows', 'Up to 20, in no particular order', from(rows, shown => rowTable(shown, columns.value?.columns), grant), formatHint(t, columns.value?.columns)),
     section('Columns', false, from(columns, columnTable, grant)),
     engines(t),
   ]);
   if (feed.error?.status === 403) return denied(feed.error, `--allow describe --topic ${topic}`);
   return from(feed, t => (hasTable(feed)
     ? [wideningCaveat(columns.value?.widening), columns.value?.notes?.map(note => h('p.caveat', remedy(t, note), '.')),
+      mayAlter && t.state === 'paused' && h('p.caveat', 'The table is paused. ', actionButton('table', 'Resume table')),
       describe(t, now), t.version > 0 && contents(t)]
-    : empty(prose('This topic has no table. `table.enable=true` creates one. For plain JSON, also set `table.format=json`.'))));
+    : empty('This topic has no table. ', mayAlter ? actionButton('table', 'Enable table')
+      : prose('`table.enable=true` creates one. For plain JSON, also set `table.format=json`.'))));
 }

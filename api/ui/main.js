@@ -9,18 +9,21 @@ import { bucketTiles, bucketView, costsView } from './bucket.js';
 import { crossZoneNote, estimate } from './cost.js';
 import { deletedView } from './deleted.js';
 import { h, patch, set } from './dom.js';
-import { span } from './format.js';
+import { showsExact, span, toggleExact, withLocalTimes } from './format.js';
 import { groupsSection, groupsView, groupView } from './groups.js';
-import { caveat, health, nodesSection, nodeView, silent, thisNode, verdict, verdictPanel } from './health.js';
-import { clusterHistory } from './history.js';
+import { caveat, health, nodesSection, nodeView, silent, stale, thisNode, verdict, verdictPanel } from './health.js';
+import { chooseRange, clusterHistory } from './history.js';
 import { askForLogin, askForProxyLogin } from './login.js';
+import { lostSection } from './lost.js';
 import { metrics } from './metrics.js';
 import { migrationStatus, migrationView, offersMigration } from './migration.js';
+import { changePosition } from './paging.js';
 import { denied, from, heading, link, name, tag, to } from './parts.js';
 import { problems, problemSections } from './problems.js';
 import { schemasView, subjectView } from './schemas.js';
 import { chooseOrder } from './sorting.js';
 import { surveyFeed } from './survey.js';
+import { tablesView } from './tables.js';
 import { topicsSection, topicsView, topicView } from './topics.js';
 import { heldBackSection, trafficSection, trafficView } from './traffic.js';
 import { cluster } from './usage.js';
@@ -31,7 +34,7 @@ import { waitingSection, waitingView } from './waiting.js';
 function homeView() {
   const survey = surveyFeed({ limit: 5 });
   const glance = () => h('section', h('h2.unseen', 'Brokers and bucket'), from(cluster, c => h('div.cards', brokersTile(c), bucketTiles(c, survey.value))));
-  const parts = [verdictPanel, trafficSection, groupsSection, topicsSection, glance, waitingSection, problemSections, heldBackSection, crossZoneNote, nodesSection];
+  const parts = [verdictPanel, lostSection, trafficSection, groupsSection, topicsSection, glance, waitingSection, problemSections, heldBackSection, crossZoneNote, nodesSection];
   const title = () => (silent() ? verdictPanel() : heading('Overview', 'You see the topics and groups that you may describe.'));
   const ownParts = [title, groupsSection, topicsSection, waitingSection, problemSections, heldBackSection];
   const draw = () => (seesCluster() ? parts : ownParts).map(part => h('div', part(survey)));
@@ -43,7 +46,7 @@ const views = new Map([
   ['brokers', ['brokers', brokersView]], ['node', ['brokers', nodeView]], ['traffic', ['brokers', trafficView]],
   ['bucket', ['bucket', bucketView]], ['costs', ['costs', costsView]], ['waiting', ['waiting', waitingView]], ['migration', ['migration', migrationView]],
   ['groups', ['groups', groupsView]], ['group', ['groups', groupView]], ['access', ['access', accessView]],
-  ['topics', ['topics', topicsView]], ['topic', ['topics', topicView]], ['deleted', ['topics', deletedView]],
+  ['topics', ['topics', topicsView]], ['topic', ['topics', topicView]], ['deleted', ['topics', deletedView]], ['tables', ['topics', tablesView]],
   ['schemas', ['schemas', schemasView]], ['subject', ['schemas', subjectView]],
 ]);
 const tabs = Object.entries({
@@ -90,6 +93,7 @@ function bar() {
     set(h(shown.home ? 'p.unseen' : 'p.state', v && tag(v.tone, v.words)), { role: 'status' }),
     h('div.tools',
       user && user !== 'User:ANONYMOUS' && h('span.note.wide', name(user.replace(/^User:/, ''))),
+      set(h('button', 'Exact'), { name: 'exact', 'aria-pressed': String(showsExact), title: 'Show numbers without rounding' }),
       set(h(paused ? 'button.primary' : 'button', paused ? 'Resume' : 'Pause'), { name: 'pause' }),
       hasToken() && set(h('button', 'Log out'), { name: 'logout' })),
   ];
@@ -107,11 +111,11 @@ function draw() {
   if (loggingIn) return;
   const v = verdict(), s = health.value?.status;
   document.title = [paused ? 'Paused' : v?.tone !== 'healthy' && v?.words, shown.title, 'cpnode'].filter(Boolean).join(' · ');
-  main.classList.toggle('old', silent());
+  main.classList.toggle('old', silent() || stale());
   patch(header, bar());
   patch(main, [
     h('div', paused ? h('p.caveat', 'Paused: the page does not update until you resume.') : caveat(shown.home)),
-    set(h('div', outcome.said && h('p.done', outcome.said)), { role: 'status' }), content(),
+    set(h('div', outcome.said && h('p.done', withLocalTimes(outcome.said))), { role: 'status' }), content(),
   ]);
   patch(footer, s?.cluster_id && `Cluster ${s.cluster_id} · term ${s.term} · feature level ${s.feature_level}${archived(s)} · seen from ${thisNode()}${offer.value?.read_only ? ' · read-only' : ''}`);
 }
@@ -200,6 +204,7 @@ main.addEventListener('click', ({ target }) => {
 header.addEventListener('click', ({ target }) => {
   if (!(target instanceof HTMLButtonElement)) return;
   if (target.name === 'logout') logOut().then(() => location.reload());
+  if (target.name === 'exact') toggleExact();
   if (target.name === 'pause') paused = !paused;
   draw();
 });
@@ -209,13 +214,17 @@ main.addEventListener('input', ({ target }) => {
   shown = locate(); // the rows stay until the next answer
   paused = false;
 });
-main.addEventListener('click', ({ target }) => {
-  if (!(target instanceof HTMLButtonElement) || !chooseOrder(target)) return;
-  for (const feed of shown.feeds) feed.hurry(); // the node sorts the lists of which it sends a part
-  paused = false;
-  draw();
-  refresh();
-});
+for (const type of ['click', 'input']) {
+  main.addEventListener(type, event => {
+    const { target } = event;
+    if (!(changePosition(event) || target instanceof HTMLButtonElement && chooseOrder(target))) return;
+    for (const feed of shown.feeds) if (feed.followsLists) feed.hurry();
+    paused = false;
+    draw();
+    refresh();
+  });
+}
+main.addEventListener('change', ({ target }) => target instanceof HTMLSelectElement && chooseRange(target) && draw());
 for (const type of ['click', 'input', 'change', 'submit']) {
   main.addEventListener(type, async event => {
     if (loggingIn || !shown.handle) return;

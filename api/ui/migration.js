@@ -5,11 +5,11 @@ import { read } from './api.js';
 import { h } from './dom.js';
 import { Feed } from './feed.js';
 import { capital, dash, exact, size, span } from './format.js';
-import { empty, facts, from, heading, name, prose, section, table, tag, to } from './parts.js';
+import { empty, facts, from, heading, name, prose, section, tag, to } from './parts.js';
+import { searchable } from './sorting.js';
 import { cluster } from './usage.js';
 import { seesCluster } from './viewer.js';
 
-const maxRows = 200;
 const nothing = 'No topics are being migrated. Begin with `cpnode migrate plan PATTERN`.';
 
 /** @type {Feed<Migration>} */
@@ -34,14 +34,14 @@ const directWrite = t => (t.direct_write_at ? `${span(Math.max(1000, Date.now() 
 /** Those that need attention come first. @param {MigratingTopic[]} topics */
 function topicTable(topics) {
   const ranked = [...topics].sort((a, b) => notes(b).length - notes(a).length || b.lag_records - a.lag_records);
-  return table(ranked.slice(0, maxRows), [
+  return searchable('topics-migrating', 'Find a topic', ranked, t => [t.topic_name], [
     ['Topic', t => name(t.topic_name)],
-    ['State', t => [state(t), notes(t).map(note => h('small.below.remark', capital(note)))]],
+    ['State', t => [state(t), notes(t).map(note => h('small.below.remark', prose(capital(note))))]],
     ['Partitions', t => exact(t.partitions), 'num.wide'],
     ['Size', t => size(t.bytes), 'num.wide'],
     ['Lag', t => [exact(t.lag_records), t.lag_ms > 0 && h('small.below', span(t.lag_ms))], 'num'],
     ['Direct write', directWrite, 'num.wide'],
-  ], t => to('topic', { name: t.topic_name }));
+  ], { href: t => to('topic', { name: t.topic_name }) });
 }
 
 /** @param {MigratingGroup} g */
@@ -54,7 +54,7 @@ function place(g) {
 const names = topics => (topics.length > 0 ? h('div.remark', topics.join(', ')) : dash);
 
 /** @param {MigratingGroup[]} groups */
-const groupTable = groups => table([...groups].sort((a, b) => Number(a.moved) - Number(b.moved)).slice(0, maxRows), [
+const groupTable = groups => searchable('groups-migrating', 'Find a group', [...groups].sort((a, b) => Number(a.moved) - Number(b.moved)), g => [g.group_id], [
   ['Group', g => name(g.group_id)], ['Commits', place], ['Topics', g => names(g.topics), 'wide'],
   ['Other topics', g => names(g.other_topics), 'wide'], ['Source members', g => exact(g.members), 'num'],
 ]);
@@ -67,15 +67,12 @@ const summary = ({ topics, groups }) => h('section.card.figures', facts([
   ['Records to copy', topics.some(t => t.lag_records < 0) ? dash : exact(topics.reduce((sum, t) => sum + t.lag_records, 0))],
 ]));
 
-/** @param {unknown[]} rows @param {string} otherwise */
-const aside = (rows, otherwise) => (rows.length > maxRows ? `The first ${maxRows} of ${exact(rows.length)}` : otherwise);
-
 /** @param {Migration} m */
 const migrations = m => [
-  h('div', m.problem && h('section', h('p.caveat', capital(m.problem)))),
+  h('div', m.problem && h('section', h('p.caveat', prose(capital(m.problem))))),
   summary(m),
-  section('Topics', aside(m.topics, 'Direct writes come from producers that have not moved'), topicTable(m.topics)),
-  m.groups.length > 0 && section('Groups', aside(m.groups, 'A group waits for its members at the source to stop'), groupTable(m.groups)),
+  section('Topics', 'Direct writes come from producers that have not moved', topicTable(m.topics)),
+  m.groups.length > 0 && section('Groups', 'A group waits for its members at the source to stop', groupTable(m.groups)),
 ];
 
 /** @returns {View} */

@@ -3,7 +3,7 @@
 /** @import {Child} from './dom.js' */
 /** @import {Feed} from './feed.js' */
 import { h, set } from './dom.js';
-import { capital } from './format.js';
+import { capital, withLocalTimes } from './format.js';
 
 /** The address of a view. @param {string} view @param {Record<string, string>} [query] */
 export const to = (view, query) => `#${view}${query ? `?${new URLSearchParams(query)}` : ''}`;
@@ -14,8 +14,8 @@ export const link = (href, ...children) => set(h('a', children), { href });
 /** A name that a client chose. Marks of direction in it turn nothing around it. @param {string} text */
 export const name = text => (text.trim() ? h('bdi', text) : h('i', '(no name)'));
 
-/** Text with commands between backticks. @param {string} text */
-export const prose = text => text.split('`').map((part, i) => (i % 2 ? h('code', part) : part));
+/** Text with commands between backticks. Times outside commands are shown in the browser's time zone. @param {string} text */
+export const prose = text => text.split('`').map((part, i) => (i % 2 ? h('code', part) : withLocalTimes(part)));
 
 /** @param {string} tone @param {string} text */
 export const tag = (tone, text) => h(`span.tag.${tone}`, text);
@@ -45,7 +45,7 @@ export const search = (label, value) => set(h('input'), {
 export function from(feed, draw, grant = '--allow describe --cluster') {
   if (feed.value !== undefined) return draw(feed.value);
   if (!feed.error) return empty('Loading…');
-  return feed.error.status === 403 ? denied(feed.error, grant) : empty(capital(feed.error.message));
+  return feed.error.status === 403 ? denied(feed.error, grant) : empty(prose(capital(feed.error.message)));
 }
 
 /** @param {Error} error @param {string} grant the flags of the ACL that is missing */

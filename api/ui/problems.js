@@ -3,10 +3,12 @@
 /** @import {ClientProblems} from './types.js' */
 import { ask } from './api.js';
 import { Feed } from './feed.js';
-import { exact, span } from './format.js';
-import { link, name, prose, section, table, to } from './parts.js';
+import { atLeast, exact, span } from './format.js';
+import { link, name, prose, section, to } from './parts.js';
+import { searchable } from './sorting.js';
 
-const scope = 'The 16 highest counts of each broker, last 5 to 10 min';
+/** @param {boolean | undefined} incomplete */
+const scope = incomplete => `Last 5 to 10 min${incomplete ? '; some counts are missing, so there may be more rows' : ''}`;
 
 /** @type {Feed<ClientProblems>} */
 export const problems = new Feed(() => ask('client-problems'), () => 5000);
@@ -25,19 +27,19 @@ const reasons = {
 
 /** Shown only while there are any. @param {string} [topic] the only one to show */
 export function rejectedSection(topic) {
-  const rows = (problems.value?.rejected ?? []).filter(r => !topic || r.topic === topic);
-  return rows.length > 0 && section('Rejected records', scope, table(rows, [
+  const rows = (problems.value?.rejected ?? []).filter(r => !topic || r.topic === topic), incomplete = problems.value?.incomplete?.rejected;
+  return rows.length > 0 && section('Rejected records', scope(incomplete), searchable('rejected', 'Find a topic', rows, r => [r.topic], [
     ['Topic', r => (r.topic ? link(to('topic', { name: r.topic }), name(r.topic)) : 'Other topics'), 'wraps'],
-    ['Reason', r => prose(reasons[r.reason] ?? r.reason), 'wraps'], ['Batches', r => exact(r.batches), 'num'],
+    ['Reason', r => prose(reasons[r.reason] ?? r.reason), 'wraps'], ['Batches', r => atLeast(exact(r.batches), incomplete), 'num'],
   ]));
 }
 
 /** Shown only while there are any. */
 function throttledSection() {
-  const rows = problems.value?.throttled ?? [];
-  return rows.length > 0 && section('Throttled users', scope, table(rows, [
+  const rows = problems.value?.throttled ?? [], incomplete = problems.value?.incomplete?.throttled;
+  return rows.length > 0 && section('Throttled users', scope(incomplete), searchable('throttled', 'Find a user', rows, t => [t.user], [
     ['User', t => (t.user ? name(t.user) : 'Other users'), 'wraps'], ['Exceeded quota', t => t.request],
-    ['Throttle time of all connections', t => span(t.ms), 'num'],
+    ['Throttle time of all connections', t => atLeast(span(t.ms), incomplete), 'num'],
   ]));
 }
 

@@ -10,6 +10,7 @@ import { h, set } from './dom.js';
 import { Feed } from './feed.js';
 import { count, dash, exact } from './format.js';
 import { registerSchema } from './forms.js';
+import { pager, positionOf } from './paging.js';
 import { denied, empty, facts, from, heading, link, name, prose, search, section, table, to } from './parts.js';
 import { indent } from './payload.js';
 import { may, partialNote, viewerFeed } from './viewer.js';
@@ -32,20 +33,20 @@ let listed;
 export function schemasView(query) {
   const match = query.get('match') ?? '';
   /** @type {Feed<SchemaSubjects>} */
-  const feed = new Feed(async () => (listed = await ask('subjects', { match })), () => pauseMs);
+  const feed = new Feed(async () => (listed = await ask('subjects', { match, offset: positionOf('subjects').offset })), () => pauseMs).paged();
   if (match) feed.value = listed;
   /** @param {SchemaSubjects} list */
   const rows = list => {
-    if (list.subjects.length === 0) return empty(prose(!list.enabled ? noRegistry : match ? 'No matching subjects.' : noSubjects));
-    return table(list.subjects, [
+    if (list.total === 0) return empty(prose(!list.enabled ? noRegistry : match ? 'No matching subjects.' : noSubjects));
+    return [table(list.subjects, [
       ['Subject', s => name(s.subject)], ['Type', s => schemaTypes[s.type]],
       ['Version', s => exact(s.version), 'num'], ['ID', s => String(s.id), 'num.wide'],
-    ], s => to('subject', { name: s.subject }));
+    ], s => to('subject', { name: s.subject })), pager('subjects', list.total)];
   };
   const draw = () => [
     heading('Schemas', 'Each subject with its latest version.', may('register-schema') && actionButton('register', 'Register schema')),
     search('Find a subject', match),
-    section('All subjects', feed.value && `${feed.value.subjects.length} of ${count(feed.value.total, 'subject')}`, from(feed, rows),
+    section('All subjects', feed.value && count(feed.value.total, match ? 'matching subject' : 'subject'), from(feed, rows),
       feed.value?.enabled && partialNote('subjects')),
   ];
   return { title: 'Schemas', feeds: [feed], draw, forms: { register: () => registerSchema(schemaTypes) } };

@@ -1,8 +1,9 @@
 // @ts-check
-// Tables that are sorted by a click on a column's title. The choices last until the page is loaded again.
+// Tables that are paged, and sorted by a click on a column's title. The choices of order last until the page is loaded again.
 /** @import {Child} from './dom.js' */
 import { h, set } from './dom.js';
-import { table } from './parts.js';
+import { finder, matcher, offsetWithin, pager, pageRows, positionOf, rewind } from './paging.js';
+import { empty, table } from './parts.js';
 
 /** @typedef {{key: string, descending: boolean}} Order */
 /**
@@ -25,6 +26,7 @@ export function chooseOrder(pressed) {
   if (pressed.name !== 'sort') return false;
   const [id, key, descending] = JSON.parse(pressed.value);
   chosen.set(id, { key, descending });
+  rewind(id);
   return true;
 }
 
@@ -43,13 +45,17 @@ function sorted(rows, columns, order) {
 }
 
 /**
- * A table() that can be sorted. Numbers begin with the highest.
- * @template T @param {string} id @param {T[]} rows @param {Column<T>[]} columns
- * @param {{href?: (row: T) => string | false, initial?: Order, skip?: number, limit?: number, fixed?: boolean}} [options]
- *   initial is the order that rows come in; a fixed table offers no other
+ * initial is the order that rows come in, and a fixed table offers no other. With total, the rows are one page that the node has selected.
+ * @template T @typedef {{href?: (row: T) => string | false, initial?: Order, fixed?: boolean, total?: number}} Options
  */
-export function sortable(id, rows, columns, { href, initial, skip = 0, limit = Infinity, fixed } = {}) {
-  const order = chosen.get(id) ?? initial, shown = sorted(rows, columns, chosen.get(id)).slice(skip, skip + limit);
+
+/**
+ * A table() that can be paged and sorted. Numbers begin with the highest.
+ * @template T @param {string} id @param {T[]} rows @param {Column<T>[]} columns @param {Options<T>} [options] @returns {Child}
+ */
+export function sortable(id, rows, columns, { href, initial, fixed, total } = {}) {
+  const order = chosen.get(id) ?? initial, offset = offsetWithin(id, total ?? rows.length);
+  const shown = total === undefined ? sorted(rows, columns, chosen.get(id)).slice(offset, offset + pageRows) : rows;
   const element = table(shown, columns.map(([title, cell, classes]) => [title, cell, classes]), href);
   element.querySelectorAll('th').forEach((th, i) => {
     const [title, , classes = '', by] = columns[i], key = keyOf(columns[i]), current = order?.key === key ? order : undefined;
@@ -58,5 +64,15 @@ export function sortable(id, rows, columns, { href, initial, skip = 0, limit = I
     th.replaceChildren(set(h('button.sort', title), { type: 'button', name: 'sort', value: JSON.stringify([id, key, next]) }));
     if (current) set(th, { 'aria-sort': current.descending ? 'descending' : 'ascending' });
   });
-  return element;
+  return [element, pager(id, total ?? rows.length)];
+}
+
+/**
+ * A sortable() table of all rows, with a search field.
+ * @template T @param {string} id @param {string} label of the field @param {T[]} rows @param {(row: T) => string[]} names what is searched
+ * @param {Column<T>[]} columns @param {Options<T>} [options] @returns {Child}
+ */
+export function searchable(id, label, rows, names, columns, options) {
+  const matches = matcher(positionOf(id).match), matching = rows.filter(row => names(row).some(matches));
+  return [finder(id, label, rows.length), matching.length === 0 ? empty('Nothing matches.') : sortable(id, matching, columns, options)];
 }

@@ -5,15 +5,18 @@
 import { read } from './api.js';
 import { Feed } from './feed.js';
 import { span } from './format.js';
+import { pageRows, positionOf } from './paging.js';
 import { empty, from } from './parts.js';
 import { sortRequest } from './sorting.js';
 
-/** Rows of a list that has a view of its own. */
-export const listRows = 100;
+/** @param {() => object} request @returns {Feed<Overview>} */
+const overviewFeed = request => new Feed(() => read('get-overview', request()), o => (o.surveyed_at < 0 ? 200 : 2000));
 
-/** @param {{limit: number, match?: string, topic?: string}} request @param {string} [table] whose order applies @returns {Feed<Overview>} */
-export const surveyFeed = (request, table = '') => new Feed(() => read('get-overview', { ...request, ...sortRequest(table) }),
-  o => (o.surveyed_at < 0 ? 200 : 2000));
+/** The first rows of each list. @param {{limit: number, topic?: string}} request */
+export const surveyFeed = request => overviewFeed(() => request);
+
+/** The page of a list that the user has chosen. @param {string} id of the list @param {{match?: string, topic?: string}} [filter] */
+export const pageFeed = (id, filter) => overviewFeed(() => ({ limit: pageRows, ...positionOf(id), ...filter, ...sortRequest(id) })).paged();
 
 /** @param {Feed<Overview>} feed @param {(o: Overview) => Child} draw */
 export const surveyed = (feed, draw) => from(feed, o => (o.surveyed_at < 0 ? empty('Counting…') : draw(o)));

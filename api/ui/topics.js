@@ -3,7 +3,7 @@
 /** @import {Config, Described, Form, Log, Overview, Topic, View} from './types.js' */
 /** @import {Child} from './dom.js' */
 /** @import {Column} from './sorting.js' */
-import { actionButton, readButton } from './action.js';
+import { actionButton, offer, readButton } from './action.js';
 import { read } from './api.js';
 import { configFeed, configTable } from './configs.js';
 import { h, set } from './dom.js';
@@ -14,20 +14,22 @@ import { groupTable } from './groups.js';
 import { thisNode } from './health.js';
 import { historyFeed, historySection } from './history.js';
 import { columnsFeed, hasTable, rowsFeed, tableFeed, tableTab } from './iceberg.js';
+import { finder, found, positionOf } from './paging.js';
 import { denied, empty, facts, from, heading, link, name, prose, search, section, share, to } from './parts.js';
 import { problems, rejectedSection } from './problems.js';
 import { RecordsPanel } from './records.js';
-import { sortable } from './sorting.js';
-import { aside, listRows, surveyed, surveyFeed } from './survey.js';
+import { searchable, sortable } from './sorting.js';
+import { aside, pageFeed, surveyed, surveyFeed } from './survey.js';
+import { enableTable } from './tables.js';
 import { exportSearch, resend } from './transfer.js';
 import { may, partialNote, seesAll, viewerFeed } from './viewer.js';
 
 const noTopics = () => (seesAll('topics') ? 'No topics yet. Create one with `cpnode topic create orders --partitions 3`'
   : 'No topics that you may describe. An administrator can grant access with `cpnode acl add NAME --allow read --topic TOPIC`');
 
-/** @param {Overview} o @param {string} none @param {boolean} [sorted] whether the feed follows the table's order */
+/** @param {Overview} o @param {string} none @param {boolean} [sorted] whether the feed follows the table's page and order */
 function topicTable(o, none, sorted) {
-  if (o.topics.length === 0) return empty(prose(none));
+  if (!o.matching_topics) return empty(prose(none));
   const href = (/** @type {Topic} */ t) => to('topic', { name: t.topic_name });
   /** @type {Column<Topic>[]} */
   const columns = [
@@ -38,11 +40,11 @@ function topicTable(o, none, sorted) {
     ['Records', t => about(t.records), 'num.wide', 'records'],
     ['Records/s', t => perSecond(t.records_written, o.window_ms), 'num', 'rate'],
   ];
-  return sortable('topics', o.topics, columns, { href, initial: { key: 'bytes', descending: true }, fixed: !sorted });
+  return sortable('topics', o.topics, columns, { href, initial: { key: 'bytes', descending: true }, fixed: !sorted, total: sorted ? o.matching_topics : 0 });
 }
 
 /** @param {Overview} o */
-const totals = o => `${count(o.topic_count, 'topic')}, ${count(o.partition_count, 'partition')}, ${size(o.bytes)}`;
+const totals = o => `${found(o.matching_topics ?? 0, o.topic_count, 'topic')}, ${count(o.partition_count, 'partition')}, ${size(o.bytes)}`;
 
 /** @param {Feed<Overview>} survey */
 export const topicsSection = survey => section('Largest topics',
@@ -50,12 +52,12 @@ export const topicsSection = survey => section('Largest topics',
 
 /** @param {URLSearchParams} query @returns {View} */
 export function topicsView(query) {
-  const match = query.get('match') ?? '', survey = surveyFeed({ limit: listRows, match }, 'topics');
+  const match = query.get('match') ?? '', survey = pageFeed('topics', { match });
   const draw = () => [
     heading('Topics', 'Sizes and rates are cluster-wide and cover diskless storage only.',
-      [link(to('deleted'), 'Deleted topics'), may('create-topic') && actionButton('create', 'Create topic')]),
+      [link(to('tables'), 'Tables'), link(to('deleted'), 'Deleted topics'), may('create-topic') && actionButton('create', 'Create topic')]),
     search('Find a topic', match),
-    section('All topics', aside(survey, o => `${o.topics.length} of ${totals(o)}`),
+    section('All topics', aside(survey, totals),
       surveyed(survey, o => topicTable(o, match ? 'No matching topics.' : noTopics(), true)), partialNote('topics')),
   ];
   return { title: 'Topics', feeds: [survey], draw, forms: { create: createTopic } };
@@ -97,20 +99,19 @@ function compaction(t, now) {
   ])));
 }
 
-/** @param {Described} described @param {number} skip @param {number} now */
-function partitions({ topic_name: topic, compacted_since: marked, logs }, skip, now) {
+/** @param {Described} described @param {number} now */
+function partitions({ topic_name: topic, compacted_since: marked, logs }, now) {
   const largest = logs.reduce((most, l) => Math.max(most, l.byte_size), 0);
   /** @type {Column<Log>[]} */
   const ofCompaction = [
     ['Dirty', l => size(l.dirty_bytes ?? 0), 'num.wide', l => l.dirty_bytes ?? 0],
     ['Last compacted', l => lastCompacted(l.compacted_at, now), 'num.wide', l => l.compacted_at ?? 0],
   ];
-  return section('Partitions', false, logs.length <= skip ? empty('No partition has a diskless log.') : sortable('partitions', logs, [
+  return section('Partitions', false, logs.length === 0 ? empty('No partition has a diskless log.') : searchable('partitions', 'Find a partition', logs, l => [String(l.partition)], [
     ['Partition', l => String(l.partition), '', l => l.partition], ['Size', l => h('b', size(l.byte_size)), 'num', l => l.byte_size],
     ['Relative size', l => share(l.byte_size, largest), 'wide'], ...(marked ? ofCompaction : []),
     ['Start offset', l => exact(l.log_start_offset), 'num', l => l.log_start_offset], ['End offset', l => exact(l.high_watermark), 'num', l => l.high_watermark],
-  ], { href: l => to('topic', { name: topic, partition: String(l.partition) }), initial: { key: 'Partition', descending: false }, skip, limit: listRows }),
-  logs.length > skip + listRows && h('p.more', link(to('topic', { name: topic, tab: 'partitions', from: String(skip + listRows) }), 'Next partitions')));
+  ], { href: l => to('topic', { name: topic, partition: String(l.partition) }), initial: { key: 'Partition', descending: false } }));
 }
 
 /** Only brokers that embed cpnode have topics of another origin. @param {Described} t @returns {[string, Child][]} */
@@ -129,9 +130,10 @@ const charts = [['Records in', 'records_in', n => `${about(n)}/s`], ['Bytes in, 
 
 /** @param {Feed<Overview>} survey */
 function consumers(survey) {
-  const none = seesAll('groups') ? 'No group consumes this topic.' : 'None of the groups that you may describe consumes this topic.';
+  const unused = seesAll('groups') ? 'No group consumes this topic.' : 'None of the groups that you may describe consumes this topic.';
+  const none = positionOf('groups').match ? 'No matching groups.' : unused;
   return section('Consumer groups', `Lag is across all topics of each group${seesAll('topics') ? '' : ' that you may describe'}`,
-    surveyed(survey, o => groupTable(o, none, true)), partialNote('groups'));
+    finder('groups', 'Find a group', survey.value?.matching_groups ?? 0), surveyed(survey, o => groupTable(o, none, true)), partialNote('groups'));
 }
 
 const tabs = { records: 'Records', partitions: 'Partitions', groups: 'Consumers', charts: 'Charts', table: 'Table', config: 'Configuration' };
@@ -145,17 +147,19 @@ function tabBar(topic, current, withTable) {
 
 /** @param {URLSearchParams} query @returns {View} */
 export function topicView(query) {
-  const topic = query.get('name') ?? '', survey = surveyFeed({ limit: listRows, topic }, 'groups');
+  const topic = query.get('name') ?? '', survey = surveyFeed({ limit: 1, topic }), groups = pageFeed('groups', { topic });
   const history = historyFeed({ topic }), configs = configFeed({ topic }), table = tableFeed(topic), columns = columnsFeed(table);
   const rows = rowsFeed(table, topic);
   const permitted = viewerFeed({ topic }), records = new RecordsPanel(query);
   const chosen = Object.keys(tabs).find(t => t === query.get('tab'));
   // A user who may not read the topic begins at its partitions, and so leaves no denial in the audit log.
   const mayRead = () => permitted.value && may('read-records', permitted);
+  const mayAlter = () => may('alter-topic', permitted) && offer.value?.read_only === false;
   const currentTab = () => chosen ?? (mayRead() === false ? 'partitions' : 'records');
   const tabFeeds = () => ({
     records: chosen || mayRead() ? [records.listing.feed] : [],
     table: mayRead() ? [columns, rows] : [],
+    groups: [groups],
     charts: [history],
     config: [configs],
   })[currentTab()] ?? [];
@@ -164,11 +168,11 @@ export function topicView(query) {
   /** @param {Described} t @returns {Child} */
   const body = t => {
     const now = survey.value?.now_ms ?? Date.now(), tab = currentTab();
-    if (tab === 'partitions') return [compaction(t, now), partitions(t, Number(query.get('from')) || 0, now)];
+    if (tab === 'partitions') return [compaction(t, now), partitions(t, now)];
     if (tab === 'charts') return historySection(history, charts);
-    if (tab === 'table') return tableTab(table, columns, rows, topic, now, mayRead());
+    if (tab === 'table') return tableTab(table, columns, rows, topic, now, mayRead(), mayAlter());
     if (tab !== 'groups') return tab === 'config' ? settings(t, configs) : records.draw(t.partitions, may('resend', permitted));
-    return consumers(survey);
+    return consumers(groups);
   };
   const actions = () => described.value?.error === 'NONE' && [
     currentTab() === 'records' && mayRead() && readButton('export', 'Export'),
@@ -177,13 +181,14 @@ export function topicView(query) {
     may('delete-topic', permitted) && actionButton('delete', 'Delete'),
   ];
   const draw = () => [heading(name(topic), false, actions()), described.error?.status === 403 ? denied(described.error, `--allow read --topic ${topic}`)
-    : from(described, t => (t.error === 'NONE' ? [summary(t, survey.value), h('div', rejectedSection(topic)), tabBar(topic, currentTab(), hasTable(table)), body(t)] : empty('Topic not found.')))];
+    : from(described, t => (t.error === 'NONE' ? [summary(t, survey.value), h('div', rejectedSection(topic)), tabBar(topic, currentTab(), hasTable(table) || mayAlter()), body(t)] : empty('Topic not found.')))];
   /** @type {Form | undefined} It keeps what was typed, for a record like the last one. */
   let nextRecord;
   return {
     title: `Topic ${topic}`, draw, handle: event => records.handle(event), changed: () => records.reload(),
     forms: {
       produce: () => (nextRecord ??= produce(topic)), alter: () => alterTopic(/** @type {Described} */ (described.value)), delete: () => deleteTopic(topic),
+      table: () => enableTable(topic, hasTable(table)),
       export: () => exportSearch(records.listing.search),
       resend: id => resend(topic, /** @type {import('./listing.js').Entry} */ (records.listing.entries.find(e => e.id === id))),
     },

@@ -4,13 +4,13 @@
 /** @import {Change} from './metrics.js' */
 /** @import {Overview, View} from './types.js' */
 import { h } from './dom.js';
-import { about, count, dash, flow, latency, perSecond, span } from './format.js';
-import { health, otherNodes, thisNode } from './health.js';
-import { chart, clusterHistory } from './history.js';
+import { about, atLeast, count, dash, flow, latency, perSecond, span } from './format.js';
+import { health, otherNodes, stale, thisNode } from './health.js';
+import { chart, clusterHistory, rangeChoice } from './history.js';
 import { metrics, servesKafka, writes } from './metrics.js';
 import { empty, from, heading, link, name, prose, section, table, tag, tile, to } from './parts.js';
 import { surveyed, surveyFeed } from './survey.js';
-import { cluster } from './usage.js';
+import { cluster, isPartial, processes } from './usage.js';
 
 const slotSeconds = 2;
 
@@ -19,6 +19,7 @@ const past = (series, show) => chart(clusterHistory.value, series, show);
 
 /** @param {Overview} o */
 function written(o) {
+  if (stale()) return tile('topics', 'Bytes in', 'whole cluster', dash, 'Unknown while the data is stale', past('bytes_in', flow));
   const rates = o.bytes_written.map(bytes => bytes / slotSeconds), last = rates.slice(-5);
   const records = o.window_ms ? `${perSecond(o.records_written, o.window_ms)} records/s over ${span(o.window_ms)}` : 'Counting records…';
   return tile('topics', 'Bytes in', 'whole cluster', flow(last.reduce((a, b) => a + b, 0) / last.length), records, past('bytes_in', flow));
@@ -26,9 +27,9 @@ function written(o) {
 
 /** @param {Overview | undefined} o */
 function fetched(o) {
-  const groups = o?.window_ms ? `Groups consume ${perSecond(o.records_read, o.window_ms)} records/s` : o && 'Counting records…';
+  const groups = !stale() && (o?.window_ms ? `Groups consume ${perSecond(o.records_read, o.window_ms)} records/s` : o && 'Counting records…');
   const c = cluster.value;
-  if (c?.brokers.some(b => b.name)) return tile('brokers', 'Bytes out', 'whole cluster', flow(c.fetched), groups, past('bytes_out', flow));
+  if (c?.brokers.some(b => b.name)) return tile('brokers', 'Bytes out', 'whole cluster', atLeast(flow(c.fetched), isPartial(processes(c))), groups, past('bytes_out', flow));
   // The brokers of other programs report no traffic.
   return from(cluster, () => tile('groups', 'Records consumed', 'whole cluster', o?.window_ms ? `${perSecond(o.records_read, o.window_ms)}/s` : dash, 'By committed offsets'));
 }
@@ -45,13 +46,13 @@ const writeTime = () => from(metrics, ({ now }) => tile('traffic', 'Produce late
   latency(now.mean(...writes(now))), howWritesGo(now), past('produce_seconds', latency)));
 
 /** @param {Feed<Overview>} survey */
-export const trafficSection = survey => section('Current traffic', 'Figures cover the last 10 s',
+export const trafficSection = survey => section('Current traffic', ['Figures cover the last 10 s', rangeChoice()],
   h('div.cards', surveyed(survey, written), fetched(survey.value), writeTime()));
 
 /** Shown only while there are any. */
 export function heldBackSection() {
   const s = health.value?.status, copies = (s?.members.length ?? 0) - 1; // not every user sees the members
-  return !!s?.held_back && section('Held-back producers', 'Whole cluster, last 10 s',
+  return !!s?.held_back && section('Held-back producers', 'Up to the 10 busiest of the cluster, last 10 s',
     h('p.note.lead', prose('These producers send batches too small to keep up on the object store, so their records go through the log, '
       + 'which causes cross-zone traffic. To avoid that, give these producers `batch.size=1048576`, `linger.ms=100` and a `buffer.memory` '
       + 'of 2 MiB for each partition.')),

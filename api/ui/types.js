@@ -10,23 +10,27 @@
  *   clock_offset_ms: number, feature_level: number, disk_free_bytes: number, problem: string}} Member
  * @typedef {{complete: boolean, cluster_id: string, leader_id: string, term: number, feature_level: number,
  *   failures_tolerated: number, members: Member[], archive?: {state: string, lag_ms: number, problem: string},
- *   held_back?: {client_id: string, topic: string, bytes_per_second: number}[]}} Status
+ *   held_back?: {client_id: string, topic: string, bytes_per_second: number}[], objects?: {lost?: Damage[], has_more?: boolean}}} Status
+ * @typedef {{object_key: string, problem: string, table?: string, obstacle?: string, more_ranges?: number,
+ *   records?: {topic_name: string, partition: number, first_offset: number, last_offset: number}[]}} Damage
  * @typedef {{node_id: string, verdict: Severity, findings: Finding[], status: Status}} Health
  *
  * @typedef {{group_id: string, type: string, members: number, empty_since: number, partitions: number, lag_records: number,
  *   lag_ms: number, worst_topic: string, worst_partition: number, trend: string, records_read: number,
- *   estimated: boolean, committed_at: number}} Group
+ *   estimated: boolean, committed_at: number, trashed_topics?: string[]}} Group
  * @typedef {{topic_id: string, topic_name: string, partitions: number, bytes: number, records: number,
  *   records_written: number, bytes_per_second?: number, month_bytes?: number}} Topic
- * @typedef {{name: string, partitions: number, bytes: number, since: number, due_at: number, late: boolean}} Item
- * @typedef {{kind: 'purge' | 'clean' | 'prune' | 'switch' | 'transaction', count: number, late: boolean, items: Item[]}} Backlog
+ * @typedef {{name: string, partitions: number, bytes: number, since: number, due_at: number, late: boolean, topics?: string[]}} Item
+ * @typedef {{kind: 'purge' | 'clean' | 'prune' | 'switch' | 'transaction', count: number, late: boolean, items: Item[],
+ *   matching?: number, incomplete?: boolean}} Backlog
  * @typedef {{now_ms: number, surveyed_at: number, window_ms: number, topic_count: number, partition_count: number,
  *   group_count: number, bytes: number, records_written: number, records_read: number, bytes_written: number[],
- *   groups: Group[], topics: Topic[], waiting: Backlog[], bytes_per_second?: number, month_bytes?: number}} Overview
+ *   groups: Group[], topics: Topic[], waiting: Backlog[], bytes_per_second?: number, month_bytes?: number,
+ *   matching_topics?: number, matching_groups?: number}} Overview
  *
  * @typedef {{topic_name: string, partition: number, offset: number, high_watermark: number, lag_records: number,
  *   lag_ms: number, estimated: boolean, committed_at: number}} PartitionLag
- * @typedef {{error: string, now_ms: number, summary: Group[], partitions: PartitionLag[],
+ * @typedef {{error: string, now_ms: number, summary: Group[], partitions: PartitionLag[], trashed?: PartitionLag[],
  *   next: {topic_id: string, partition: number}[]}} GroupLag
  * @typedef {{partition: number, error: string, log_start_offset: number, high_watermark: number, gap_offsets?: number,
  *   byte_size: number, dirty_bytes?: number, compacted_at?: number}} Log
@@ -36,7 +40,7 @@
  *   gap_to: number}} TablePartition
  * @typedef {{catalog: string, database: string, name: string, version: number, behind_since?: number, waiting_erasures?: number,
  *   restored_at?: number, problem?: string, unchecked?: boolean}} TableGlue
- * @typedef {{error: string, name: string, state: string, version: number, location: string, committed_at: number, writer: string,
+ * @typedef {{error: string, name: string, topic_name: string, state: string, version: number, location: string, committed_at: number, writer: string,
  *   totals: {rows: number, files: number, bytes: number, undecoded: number, keyless?: number, erased?: number},
  *   problem?: string, damage?: string, config: Record<string, string>, erasures?: number, erased?: number, purged?: number, erasure_at?: number,
  *   glue?: TableGlue, missed?: {rows: number, fields: {name: string, cause: string, text: string}[]},
@@ -75,8 +79,8 @@
  *   assigned: {topic: string, partitions: number[]}[],
  *   tasks?: Record<'active' | 'standby', {subtopology: string, partitions: number[]}[]>}[],
  *   not_ready?: string, dead_letters?: DeadLetters}} Membership
- * @typedef {{topic: string, waiting: number, problem?: string}} DeadLetters
  * @typedef {{lines: string, records: number, aborted: number, pending: number, unsearched?: Unsearched, incomplete?: string}} Export
+ * @typedef {{topic: string, waiting: number, incomplete?: boolean, problem?: string}} DeadLetters
  * @typedef {{count: number, failed: number, micros: number}} Requests
  * @typedef {{ms: number, produced_bytes: number, inline_bytes: number, fetched_bytes: number, put: Requests, get: Requests,
  *   list: Requests, delete: Requests}} Counts
@@ -90,10 +94,12 @@
  *   topics: {topic_name: string, bytes_per_second: number, month_bytes: number, bill: Bill}[],
  *   clients: {client_id: string, zone: string, produce_bytes_per_second: number, fetch_bytes_per_second: number, cents: number,
  *   cure: string}[],
+ *   matching_topics?: number, more_clients?: boolean,
  *   most_batches?: {topic_name: string, batches_per_second: number, batch_bytes: number, cents: number, remedy: string}[]}} Estimate
  * @typedef {{rejected?: {topic: string, reason: string, batches: number}[],
  *   throttled?: {user: string, request: string, ms: number}[],
- *   failed?: {group_id: string, event: string, records: number}[]}} ClientProblems
+ *   failed?: {group_id: string, event: string, records: number}[],
+ *   incomplete?: {rejected?: boolean, throttled?: boolean, failed?: boolean}}} ClientProblems
  * @typedef {{user: string, sees_cluster: boolean, sees_all_topics: boolean, sees_all_groups: boolean, sees_all_subjects: boolean,
  *   actions: string[]}} Viewer
  * @typedef {{brokers: Broker[], nodes: {id: string, zone: string, usage: Usage | null}[]}} Cluster

@@ -10,13 +10,16 @@ export const cluster = new Feed(async () => {
   return { ...answer, fetched: total(processes(answer), u => rate(u.recent, c => c.fetched_bytes)) };
 });
 
-/** @typedef {{name: string, zone: string, usage: Usage | null}} Process */
+/** @typedef {{name: string, zone: string, usage: Usage | null, fenced?: boolean}} Process */
 
 /** The nodes, and the stateless brokers. @param {Cluster} c @returns {Process[]} */
 export const processes = c => [
   ...c.nodes.map(n => ({ ...n, name: n.id, zone: n.zone || (c.brokers.find(b => !b.diskless && b.name === n.id)?.zone ?? '') })),
   ...c.brokers.filter(b => b.diskless),
 ];
+
+/** Whether a total omits a process that may be running, because its report is missing. @param {Process[]} all */
+export const isPartial = all => all.some(p => !p.usage && !p.fenced);
 
 /** Per second. @param {Counts} counts @param {(c: Counts) => number} of */
 export const rate = (counts, of) => (counts.ms > 0 ? of(counts) * 1000 / counts.ms : 0);

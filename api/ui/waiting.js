@@ -3,9 +3,10 @@
 /** @import {Feed} from './feed.js' */
 /** @import {Backlog, Item, Overview, View} from './types.js' */
 import { h, set } from './dom.js';
-import { count, dash, dateAndTime, exact, size, span } from './format.js';
-import { empty, facts, heading, name, prose, section, table, tag, to } from './parts.js';
-import { aside, listRows, surveyed, surveyFeed } from './survey.js';
+import { atLeast, count, dash, dateAndTime, exact, size, span } from './format.js';
+import { finder, found, pager } from './paging.js';
+import { empty, facts, heading, link, name, prose, section, table, tag, to } from './parts.js';
+import { aside, pageFeed, surveyed, surveyFeed } from './survey.js';
 import { seesAll, seesCluster } from './viewer.js';
 
 /** Most transactions end sooner. */
@@ -50,10 +51,16 @@ function state(b, item, now) {
 const waited = (b, item, now) => set(h('span', b.kind === 'switch' && '≥ ', span(now - item.since)),
   { title: `Since ${dateAndTime(item.since)}` });
 
+/** Only a user who sees the cluster gets the count of the items that the node has not read. @param {Backlog} b */
+const isPartial = b => b.incomplete && !seesCluster();
+
+/** @param {Backlog} b */
+const isPending = b => b.count > 0 || b.incomplete;
+
 /** @param {Backlog} b @param {number} now */
 function tile(b, now) {
   const { title, noun } = kinds[b.kind], [first] = b.items;
-  const body = [h('p.figure', count(b.count, noun)), h('div.head', h('p.note', 'for ', waited(b, first, now)), state(b, first, now))];
+  const body = [h('p.figure', atLeast(count(b.count, noun), isPartial(b))), first && h('div.head', h('p.note', 'for ', waited(b, first, now)), state(b, first, now))];
   return set(h('a.card.tile', h('h3', title), body), { href: to('waiting', { kind: b.kind }) });
 }
 
@@ -62,12 +69,27 @@ const tiles = (all, now) => h('div.cards.small', all.map(b => tile(b, now)));
 
 /** Routine cleanup needs nobody, so only what is overdue, or holds up clients, is shown. @param {Feed<Overview>} survey */
 export function waitingSection({ value: o }) {
-  const urgent = o?.waiting?.filter(b => b.count > 0 && (b.late || b.kind === 'switch' || b.kind === 'transaction' && o.now_ms - b.items[0].since >= longTransactionMs)) ?? [];
+  const urgent = o?.waiting?.filter(b => b.count > 0 && (b.late || b.kind === 'switch' || b.kind === 'transaction' && o.now_ms - b.items[0]?.since >= longTransactionMs)) ?? [];
   return o && urgent.length > 0 && section('Maintenance', urgent.some(b => b.late) && 'Some work is overdue', tiles(urgent, o.now_ms));
 }
 
+/** @param {Item} item */
+const topicLinks = ({ topics, partitions }) => topics?.map(topic => h('div.assigned', link(to('topic', { name: topic }), topic)))
+  ?? (partitions > 0 ? h('span.note', prose('See `cpnode txn describe`')) : dash);
+
 /** @param {Backlog} b @param {number} now */
-function list(b, now) {
+function itemTable(b, now) {
+  const isTransaction = b.kind === 'transaction';
+  return b.items.length === 0 ? empty('Nothing matches.') : table(b.items, [
+    ['Name', item => [name(item.name), isTransaction && h('small.narrow', topicLinks(item))]],
+    ['Pending for', item => waited(b, item, now), 'num'], ['State', item => state(b, item, now)],
+    ['Partitions', item => (item.partitions ? exact(item.partitions) : dash), 'num.wide'],
+    isTransaction ? ['Topics', topicLinks, 'wide.wraps'] : ['Size', item => size(item.bytes), 'num.wide'],
+  ], item => ['prune', 'switch'].includes(b.kind) && to('topic', { name: item.name }));
+}
+
+/** @param {Backlog} b @param {number} now @param {boolean} paged whether the view has only this list */
+function list(b, now, paged) {
   const { title, noun, about, cure } = kinds[b.kind];
   const lead = h('p.note.lead', prose(about), b.late && [' ', prose(cure)]), [oldest] = b.items;
   // Only brokers may see the key of an object, and its file ID means nothing to a reader.
@@ -76,21 +98,22 @@ function list(b, now) {
       ['Objects', exact(b.count)], ['Oldest pending for', waited(b, oldest, now)], ['State of the oldest', state(b, oldest, now)],
     ])));
   }
-  return section(title, `${b.items.length} of ${count(b.count, noun)}`, lead,
-    table(b.items, [
-      ['Name', item => name(item.name)], ['Pending for', item => waited(b, item, now), 'num'], ['State', item => state(b, item, now)],
-      ['Partitions', item => (item.partitions ? exact(item.partitions) : dash), 'num.wide'], ['Size', item => size(item.bytes), 'num.wide'],
-    ], item => ['prune', 'switch'].includes(b.kind) && to('topic', { name: item.name })));
+  const matching = b.matching ?? 0;
+  return section(title, atLeast(found(paged ? matching : b.items.length, b.count, noun), isPartial(b)), lead,
+    paged && finder('waiting', `Find a ${noun}`, b.count), itemTable(b, now),
+    paged ? pager('waiting', matching) : matching > b.items.length && h('p.more', link(to('waiting', { kind: b.kind }), 'Show all')),
+    b.incomplete && h('p.note.legend', prose('The list covers the 1,000 oldest open transactions of the cluster. `cpnode txn list` shows all.')));
 }
 
 /** @param {URLSearchParams} query @returns {View} */
 export function waitingView(query) {
-  const kind = query.get('kind'), survey = surveyFeed({ limit: kind ? listRows : 10 });
+  // The tiles need the first item of each list, whatever the page or the search.
+  const kind = query.get('kind'), survey = surveyFeed({ limit: 10 }), page = kind && kind !== 'clean' ? pageFeed('waiting') : undefined;
   const draw = () => [heading('Maintenance', aside(survey, () => 'Pending cleanup, switches and open transactions')), surveyed(survey, o => [
-    h('section', h('h2.unseen', 'Summary'), o.waiting.some(b => b.count > 0) ? tiles(o.waiting.filter(b => b.count > 0), o.now_ms) : empty('Nothing is pending.')),
-    o.waiting.filter(b => b.count > 0 && (!kind || b.kind === kind)).map(b => list(b, o.now_ms)),
+    h('section', h('h2.unseen', 'Summary'), o.waiting.some(isPending) ? tiles(o.waiting.filter(isPending), o.now_ms) : empty('Nothing is pending.')),
+    surveyed(page ?? survey, ({ waiting }) => waiting.filter(b => isPending(b) && (!kind || b.kind === kind)).map(b => list(b, o.now_ms, !!page))),
     !(seesCluster() && seesAll('topics'))
       && h('p.note.legend', 'You see only the topics and transactions that you may describe. There may be others.'),
   ])];
-  return { title: 'Maintenance', feeds: [survey], draw };
+  return { title: 'Maintenance', feeds: page ? [survey, page] : [survey], draw };
 }

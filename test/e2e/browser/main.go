@@ -35,6 +35,7 @@ var stories = []struct {
 }{
 	{"story.js", func(binary, dir string) scene { return newStage(binary, dir) }},
 	{"search.js", newSearchScene},
+	{"figures.js", func(binary, dir string) scene { return newFiguresStage(binary, dir) }},
 }
 
 func main() { command.Main("browser", run) }

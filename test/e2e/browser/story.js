@@ -380,7 +380,7 @@ await tell({
     await sees('tbody', /^shipments-keyAvro1\d+shipments-valueAvro2\d+$/);
     await picture('schemas');
     await page.getByRole('searchbox').fill('KEY');
-    await sees('.head', '1 of 1 subject');
+    await sees('.head', /1 (matching )?subject$/);
   },
 
   async 'a topic shows its table, and the bill has its size'() {
@@ -395,7 +395,7 @@ await tell({
     await tab('Table');
     await sees('.pairs', /Namekafka.page_viewsStateactiveModeappendFormatIceberg v2Rows3Rows with errors1;.*Data files1Size[\d.]+ KiBLagnone/);
     await sees('tr', /^_kafka.offsetlong/);
-    await sees('.rows tr', /Zsecondnull$/);
+    await sees('.rows tr', /GMT\+5:30secondnull$/);
     await sees('.more', /table.format=json gives each field a column/);
     await sees('.engine', /CLIENT_ID 'ada', CLIENT_SECRET '<password>'/);
 
@@ -411,7 +411,7 @@ await tell({
     await sees('.caveat', /^Split column: earlier rows have their whole record in the column value. cpnode table rewrite kafka.page_views/);
     await picture('table');
     await go('Bucket');
-    await sees('tr', /Tables at their current size[\d.]+ KiB/);
+    await sees('tr', /Tables at their current size[\d.]+ kB/);
 
     for (const status of [403, 409]) { // the rest of the page does not depend on the table
       await page.route(/describe-table/, route => route.fulfill({ status, json: { error: { message: 'rejected' } } }), { times: 1 });
@@ -676,14 +676,14 @@ await tell({
   async 'the page opens and logs in without a leader'() {
     await cue('kill', nodes.find(n => n !== dead && n !== here).id);
     await sees('.verdict', /No leader.*a quorum of the voters.*start the nodes that are down/);
-    await sees('.tile', 'Bytes inwhole cluster0 B/s');
+    await sees('.tile', 'Bytes inwhole cluster–Unknown');
     await picture('no-leader');
     await logOut();
     await logIn('ada');
     await sees('.verdict', 'No leader');
     await sees('tr', 'billing');
     await go('Topics');
-    await sees('.caveat', 'Its data may be stale');
+    await sees('.caveat', 'Stale data');
     await go('Overview');
   },
 
@@ -721,7 +721,7 @@ await tell({
     await sees('.head', '100,028 partitions');
     await timeOpening('100,028 partitions');
     await page.goto(`${here.url}/ui#topic?name=tenant-042&tab=partitions`);
-    await page.getByText('Next partitions').click();
+    await press('Next');
     await sees('td', /^199$/);
   },
 });

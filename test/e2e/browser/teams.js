@@ -44,7 +44,7 @@ async function tour({ open, go }, user, team) {
   await sees('tr', new RegExp(`^${team}-readers.*${records}`));
   await picture(`team-${user}`);
   await go('Topics');
-  await sees('.head', `1 of 1 topic, ${partitions} partitions`);
+  await sees('.head', `All topics1 topic, ${partitions} partitions`);
   await page.getByRole('link', { name: `${team}-events` }).click();
   await sees('.figures', `Records${records}`);
   for (const [tab, selector, text] of [['groups', 'tr', `${team}-readers`], ['charts', 'h2', 'History'], ['config', 'tr', 'retention.ms']]) {
@@ -54,14 +54,14 @@ async function tour({ open, go }, user, team) {
   await open('deleted');
   await sees('.head', /In the trash1 topic$/);
   await go('Groups');
-  await sees('.head', '1 of 1 group');
+  await sees('.head', 'All groups1 group');
   await page.getByRole('link', { name: `${team}-readers` }).click();
   await sees('.figures', new RegExp(`Offset lag${records}Last`));
   if (team === 'red') await sees('.empty', 'includes topics that you may not describe');
   assert.equal(await page.locator('tbody tr').count(), partitions);
   await picture(`team-${user}-group`);
   await go('Schemas');
-  await sees('.head', '1 of 1 subject');
+  await sees('.head', 'All subjects1 subject');
   await go('Maintenance');
   await sees('tr', `${team}-old`);
   await go(user === team ? 'Costs' : 'Bucket');

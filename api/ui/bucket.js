@@ -5,6 +5,7 @@
 import { batchesSection, changePrices, crossZoneSection, estimate, itemTable, monthlyCost, priceForm, priceWarning, topicCosts } from './cost.js';
 import { h } from './dom.js';
 import { about, atLeast, capital, count, dash, exact, latency, size, span } from './format.js';
+import { health } from './health.js';
 import { lostSection } from './lost.js';
 import { empty, facts, from, heading, name, prose, section, table, tag, tile } from './parts.js';
 import { searchable } from './sorting.js';
@@ -34,6 +35,12 @@ function state(all) {
   return all.every(p => p.usage?.store === 'none') ? tag('', 'no object store') : tag('healthy', 'healthy');
 }
 
+/** A bucket that serves all requests may still have lost objects. @param {Process[]} all */
+function bucketState(all) {
+  const hasLost = health.value?.status.objects?.lost?.length && !all.some(p => p.usage?.store_problem);
+  return hasLost ? tag('degraded', 'objects lost') : state(all);
+}
+
 /** @param {Process[]} all @param {readonly typeof kinds[number][]} some */
 const perSecond = (all, some) => about(total(all, u => rate(u.long, n => some.reduce((sum, kind) => sum + n[kind].count, 0))));
 /** @param {Process[]} all @param {readonly typeof kinds[number][]} some */
@@ -45,7 +52,7 @@ export function bucketTiles(c, o) {
   if (all.length === 0) return tile('bucket', 'Bucket', false, 'None', 'No node has an object store');
   const times = kinds.slice(0, 2).filter(kind => meanTime(all, kind) >= 0).map(kind => `${kind.toUpperCase()} ${latency(meanTime(all, kind))}`);
   return [
-    tile('bucket', 'Bucket', state(all), counted ? size(o.bytes) : dash, [...times, atLeast(`${perSecond(all, kinds)} requests/s`, isPartial(processes(c)))].join(', ')),
+    tile('bucket', 'Bucket', bucketState(all), counted ? size(o.bytes) : dash, [...times, atLeast(`${perSecond(all, kinds)} requests/s`, isPartial(processes(c)))].join(', ')),
     tile('bucket', 'Monthly cost', measuredMs(c) < settledMs ? `rough: from ${measured(c)}` : 'estimate', monthlyCost(estimate.value),
       costCaption(estimate.value)),
   ];
@@ -53,7 +60,7 @@ export function bucketTiles(c, o) {
 
 /** @param {Cluster} c @param {Overview} o */
 const summary = (c, o) => h('section.card.figures', facts([
-  ['Object store', [storeName(c), ' ', state(users(c))]], ['Records stored', size(o.bytes)], ['PUT latency', latency(meanTime(users(c), 'put'))],
+  ['Object store', [storeName(c), ' ', bucketState(users(c))]], ['Records stored', size(o.bytes)], ['PUT latency', latency(meanTime(users(c), 'put'))],
   ['GET latency', latency(meanTime(users(c), 'get'))],
   [estimate.value?.price_warning ? 'Monthly cost at AWS prices' : 'Monthly cost', monthlyCost(estimate.value)],
 ]));

@@ -37,10 +37,21 @@ export const estimate = new Feed(() => read('get-cost', {
 /** @param {string} what */
 const priceField = what => document.querySelector(`.prices [name=${what}]`);
 
+/** @type {Map<string, string>} The price of each field from before the edit that is in progress. */
+const beforeEdit = new Map();
+
+/** A bad price restores the earlier price, because the beginning of 0,02 has been applied as 0. @param {HTMLInputElement} input */
+function editPrice({ name: what, value }) {
+  const earlier = beforeEdit.get(what) ?? price(what);
+  beforeEdit.set(what, earlier);
+  localStorage.setItem(`${pricesKey}.${what}`, isPrice(value) ? value : earlier);
+}
+
 /** @param {Event} event */
 export function changePrices({ type, target }) {
   if (!(target instanceof Element) || !target.closest('.prices')) return;
-  if (type === 'input' && target instanceof HTMLInputElement && isPrice(target.value)) localStorage.setItem(`${pricesKey}.${target.name}`, target.value);
+  if (type === 'input' && target instanceof HTMLInputElement) editPrice(target);
+  if (type === 'change') beforeEdit.clear();
   if (type === 'click' && target instanceof HTMLButtonElement && target.name === 'list-prices') {
     for (const input of target.form?.querySelectorAll('input') ?? []) {
       input.value = String(listPrices[/** @type {keyof typeof listPrices} */ (input.name)]);

@@ -4,7 +4,7 @@
 export const dash = '–';
 const whole = new Intl.NumberFormat('en', { maximumFractionDigits: 0 });
 const compact = new Intl.NumberFormat('en', { notation: 'compact', maximumSignificantDigits: 3 });
-const fine = new Intl.NumberFormat('en', { maximumFractionDigits: 3 });
+const fine = new Intl.NumberFormat('en', { maximumFractionDigits: 2 });
 
 const exactKey = 'cpnode.exact';
 /** Whether counts, sizes and durations are shown without rounding. The browser keeps the choice. */
@@ -46,7 +46,7 @@ export const billedSize = bytes => inUnits(bytes, 1000, ['B', 'kB', 'MB', 'GB', 
 /** Marks a figure that omits something. A lower bound of zero is no information. @param {string} figure @param {boolean | undefined} isLowerBound */
 export function atLeast(figure, isLowerBound) {
   if (!isLowerBound || figure === dash) return figure;
-  return figure === '0' ? 'unknown' : `at least ${figure}`;
+  return /^0( B\/s)?$/.test(figure) ? 'unknown' : `at least ${figure}`;
 }
 
 /** @param {number} bytesPerSecond */

@@ -32,6 +32,9 @@ const NOTES = new Map([['_kafka.other_fields', "The record's values that have no
 const flatten = (fields, prefix = '') => fields.flatMap(({ name, type, doc }) => (typeof type !== 'string' && type.type === 'struct'
   ? flatten(type.fields, `${prefix}${name}.`) : [{ name: prefix + name, type: typeName(type), doc: NOTES.get(prefix + name) ?? doc }]));
 
+/** By the table property that has the notes. */
+const noteTitles = { 'cpnode.partitioning.warnings': 'Layout', 'cpnode.left.out': 'Fields without columns' };
+
 /**
  * Loads the table as an engine does. That reads from the bucket, so it is repeated only after a commit.
  * @param {Feed<IcebergTable>} described @returns {Feed<IcebergMetadata>}
@@ -44,7 +47,7 @@ export function columnsFeed(described) {
       const { metadata } = JSON.parse((await request('GET', `iceberg/v1/namespaces/kafka/tables/${t.name}`)).text);
       const schema = metadata.schemas.find((/** @type {any} */ s) => s['schema-id'] === metadata['current-schema-id']);
       const widening = metadata.properties['cpnode.widening'];
-      const notes = ['cpnode.partitioning.warnings', 'cpnode.left.out'].flatMap(name => metadata.properties[name]?.split('\n') ?? []);
+      const notes = Object.entries(noteTitles).flatMap(([name, title]) => metadata.properties[name]?.split('\n').map((/** @type {string} */ text) => ({ title, text })) ?? []);
       loaded = { metadata: t.metadata, shown: { columns: flatten(schema.fields), notes, widening: widening && JSON.parse(widening) } };
     }
     return loaded.shown;
@@ -219,7 +222,7 @@ export function tableTab(feed, columns, rows, topic, now, mayRead, mayAlter) {
   ]);
   if (feed.error?.status === 403) return denied(feed.error, `--allow describe --topic ${topic}`);
   return from(feed, t => (hasTable(feed)
-    ? [wideningCaveat(columns.value?.widening), columns.value?.notes?.map(note => h('p.caveat', remedy(t, note), '.')),
+    ? [wideningCaveat(columns.value?.widening), columns.value?.notes?.map(note => h('p.caveat', h('b', `${note.title}: `), remedy(t, note.text), '.')),
       mayAlter && t.state === 'paused' && h('p.caveat', 'The table is paused. ', actionButton('table', 'Resume table')),
       describe(t, now), t.version > 0 && contents(t)]
     : empty('This topic has no table. ', mayAlter ? actionButton('table', 'Enable table')

@@ -46,7 +46,7 @@ const writeTime = () => from(metrics, ({ now }) => tile('traffic', 'Produce late
   latency(now.mean(...writes(now))), howWritesGo(now), past('produce_seconds', latency)));
 
 /** @param {Feed<Overview>} survey */
-export const trafficSection = survey => section('Current traffic', ['Figures cover the last 10 s', rangeChoice()],
+export const trafficSection = survey => section('Current traffic', ['Figures cover the last 10 s; charts:', rangeChoice()],
   h('div.cards', surveyed(survey, written), fetched(survey.value), writeTime()));
 
 /** Shown only while there are any. */

@@ -48,7 +48,7 @@
  * @typedef {{name: string, doc?: string, type: string | {type: 'struct', fields: IcebergField[]} |
  *   {type: 'list', element: IcebergField['type']} | {type: 'map', key: IcebergField['type'], value: IcebergField['type']}}} IcebergField
  * @typedef {{name: string, type: string, doc?: string}} IcebergColumn
- * @typedef {{columns: IcebergColumn[], notes?: string[],
+ * @typedef {{columns: IcebergColumn[], notes?: {title: string, text: string}[],
  *   widening?: {types: Record<string, string>, done: number, files: number}}} IcebergMetadata
  * @typedef {{columns: string[], rows: (string | null)[][], more_columns: number}} TableRows
  * @typedef {{topic_id: string, topic_name: string, partitions: number, deleted_at: number, purge_at?: number}} ListedTopic

@@ -101,7 +101,6 @@ await tell({
   async 'a reset is no consumption, and a topic in the trash keeps its offsets'() {
     await go('Groups');
     await sees('tr', /^stopped-classic.*100$/); // a lag of 10, and a rate of 0
-    asShop('group reset stopped-share --topic orders:0 --to end --yes');
     asShop('topic produce orders --partition 0', 'order\n'.repeat(5000));
     await sees('tr', /^stopped-classic.*5,0100$/);
     asShop('group reset stopped-classic --topic orders:0 --to end --yes');
@@ -186,8 +185,8 @@ await tell({
     await confirm('Preview');
     await confirm('Enable table');
     await sees('.pairs', /Namekafka.eventsStateactive.*Rows1Rows/);
-    await sees('.caveat', /day\(absent\)/);
-    await sees('.caveat', /no column/);
+    await sees('.caveat', /^Layout: day\(absent\) of table.partition.by is not applied/);
+    await sees('.caveat', /^Fields without columns: some keys of "totals".*table rewrite kafka.events/);
     await sees('.rows td', /GMT\+5:30/);
     assert.doesNotMatch(await page.locator('main').textContent(), utcTime);
     await sectionOf('Columns').getByRole('searchbox').fill('_KAFKA.o*');
@@ -202,9 +201,11 @@ await tell({
     await go('Bucket');
     const storage = page.getByLabel('Storage, $'), records = page.locator('tr', { hasText: /^Records[\d.]+ [kMG]?B on average/ });
     await storage.fill('$1000000');
+    await storage.blur();
     await sees('tr', /^Records[\d.]+ [kMG]?B on average.*\$[1-9]/);
     for (const bad of ['-1', '0,02', 'abc', '1e7', '2x']) {
-      await storage.fill(bad);
+      await storage.clear();
+      await storage.pressSequentially(bad);
       await sees('[role=alert]', /^Storage.*enter a number from 0 to 1000000.*still uses \$1000000/);
       assert.equal(await storage.getAttribute('aria-invalid'), 'true');
     }
@@ -269,6 +270,7 @@ await tell({
     await go('Overview');
     await sectionOf('Lost objects').locator('tr', { hasText: /archive, partition 0, offsets 4 to 4/ }).waitFor();
     await eventually('the table has all objects', async () => await sectionOf('Lost objects').locator('tr', { hasText: 'archive, partition' }).count() === 5);
+    await sees('.tile', /^Bucketobjects lost/);
     await picture('figures-lost');
     await cue('restore-bucket');
   },

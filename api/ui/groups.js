@@ -38,10 +38,12 @@ function trend(g) {
 
 /** @param {Group} g */
 function lagTrend(g) {
+  const partial = set(tag('', 'partial'), { title: 'The group also consumes topics that you may not describe.' });
+  if (g.partitions === 0 && g.trend === 'unknown') return partial;
   if (g.partitions === 0) return tag('', g.trashed_topics ? 'topic in the trash' : 'no commits');
   if (g.lag_records === 0 || g.lag_ms === 0 && !g.estimated) return tag('healthy', 'up to date');
   if (g.members > 0 && (g.lag_ms > 0 || !g.estimated) && g.lag_ms < keepsUpMs) return tag('healthy', 'keeping up');
-  if (g.trend === 'unknown') return set(tag('', 'partial'), { title: 'The group also consumes topics that you may not describe.' });
+  if (g.trend === 'unknown') return partial;
   if (g.trend === 'growing') return tag('degraded', '↑ growing');
   return g.trend === 'shrinking' ? tag('healthy', '↓ shrinking') : tag('', g.trend || 'measuring…');
 }
@@ -55,7 +57,7 @@ export const groupTable = (o, none, sorted) => (!o.matching_groups ? empty(none)
   ['Group', g => [name(g.group_id), h('small.narrow', `${g.type} · ${members(g, o.now_ms)}`)], '', 'name'],
   ['Type', g => g.type, 'wide'],
   ['Time lag', g => h('b', behind(g)), 'num', 'lag_ms'],
-  ['Trend', trend],
+  ['Trend', trend, 'wraps'],
   ['Members', g => members(g, o.now_ms), 'wide', 'members'],
   ['Offset lag', g => about(g.lag_records), 'num.wide', 'lag_records'],
   ['Records consumed/s', g => perSecond(g.records_read, o.window_ms), 'num.wide', 'rate'],

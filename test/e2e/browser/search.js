@@ -60,7 +60,7 @@ await tell({
     await search('even');
     for (let found = 50; found < 600; found += 50) {
       await sees('.foot', new RegExp(`^${found} matches`));
-      await press('Search further');
+      await page.locator('button[name=more]').click(); // by role, the search among 500 buttons takes seconds
     }
     await sees('.foot', /^600 matches in 1,200 records searched \(the last 500 are listed\)/);
   },

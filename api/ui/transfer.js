@@ -44,7 +44,7 @@ function download(file, text) {
 }
 
 /** @param {Unsearched} u */
-export const describeUnsearched = u => `${count(u.records, 'record')} could not be searched completely, so matches may be missing: ${u.reason.replace(/\.$/, '')}.`;
+export const describeUnsearched = u => `${count(u.records, 'record')} could not be searched completely, so matches may be missing: ${u.reason.replace(/[.:\s]+$/, '')}.`;
 
 /** @param {Export} e @param {string} file */
 const describeExport = (e, file) => [

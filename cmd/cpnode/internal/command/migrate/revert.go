@@ -17,8 +17,8 @@ import (
 
 // revertResult is the output of `cpnode migrate revert -o json`. Canceled has the topics that stay here because of --cancel.
 type revertResult struct {
-	Reverted []string `json:"reverted,omitempty"`
-	Canceled []string `json:"canceled,omitempty"`
+	Reverted []string `json:"reverted,omitzero"`
+	Canceled []string `json:"canceled,omitzero"`
 }
 
 func revertCommand() *cobra.Command {

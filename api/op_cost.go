@@ -81,7 +81,9 @@ func (r *GetCostRequest) selectTopics(e cost.Estimate) *GetCostResponse {
 }
 
 // estimateCost returns the estimate with all topics.
-func (e *Embedded) estimateCost(ctx context.Context, r *GetCostRequest, read raftnode.ReadOptions) (cost.Estimate, raftnode.ReadInfo, error) {
+func (e *Embedded) estimateCost(
+	ctx context.Context, r *GetCostRequest, read raftnode.ReadOptions,
+) (cost.Estimate, raftnode.ReadInfo, error) {
 	last, readInfo, err := e.latestSurvey(ctx, read)
 	if err != nil {
 		return cost.Estimate{}, readInfo, err

@@ -101,7 +101,8 @@ func (s *ClusterStatusResponse) storeFindings() (found []Finding) {
 }
 
 // addBrokerProblems adds the problems that brokers have reported. It keeps only one finding for a node whose object store fails: the
-// broker's if that is out of service, and otherwise the node's. An outage of the bucket explains the store problems of all brokers in service.
+// broker's if that is out of service, and otherwise the node's. An outage of the bucket explains the store problems of all brokers
+// in service.
 func (s *ClusterStatusResponse) addBrokerProblems(found []Finding) []Finding {
 	isOutage := slices.ContainsFunc(found, func(f Finding) bool { return f.Code == string(problem.StoreOutage) })
 	storeCauses := []string{CauseObjectStore, CauseObjectStoreThrottled, CauseObjectStoreSlow, CauseObjectStoreSilent}

@@ -144,7 +144,8 @@ func TestAnOutageOfTheBucketIsOneFindingThatNamesTheBucket(t *testing.T) {
 	for _, id := range []string{"a", "b", "c"} {
 		status.Members = append(status.Members, MemberStatus{NodeID: id, Reachable: true, StoreProblem: "PUT fails"})
 		status.BrokerProblems = append(status.BrokerProblems,
-			BrokerProblem{Name: id, IsNode: true, Cause: CauseObjectStoreSlow}, BrokerProblem{Name: "stateless-" + id, Cause: CauseObjectStore})
+			BrokerProblem{Name: id, IsNode: true, Cause: CauseObjectStoreSlow},
+			BrokerProblem{Name: "stateless-" + id, Cause: CauseObjectStore})
 	}
 	found := status.Findings()
 	require.Len(t, found, 1)

@@ -3,7 +3,8 @@ package survey
 import "github.com/cpnode/cpnode/ops"
 
 // The state does not record whether a commit came from a consumer or from a reset of the offsets. Brokers accept a reset only while the
-// group has no members. Consumers that assign partitions manually, such as those of Flink, also commit without members, but do so repeatedly.
+// group has no members. Consumers that assign partitions manually, such as those of Flink, also commit without members, but do so
+// repeatedly.
 const (
 	// A group without members counts as consuming once its offsets have advanced consumerAdvances times, at most advancePauseMs apart.
 	consumerAdvances = 3

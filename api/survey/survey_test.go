@@ -110,14 +110,16 @@ func TestWhatWaitsBecomesLate(t *testing.T) {
 	s.schedule.Purge = Pace{Interval: time.Minute}
 	o := s.after(12 * time.Minute)
 	require.Empty(t, o.Topics)
-	require.Equal(t, Backlog{Kind: "purge", Count: 1, Matching: 1, Items: []WaitingItem{{Name: "a", Partitions: 2, Bytes: 200, Since: deleted, DueAt: deleted}}}, o.Waiting[0])
+	require.Equal(t, Backlog{Kind: "purge", Count: 1, Matching: 1,
+		Items: []WaitingItem{{Name: "a", Partitions: 2, Bytes: 200, Since: deleted, DueAt: deleted}}}, o.Waiting[0])
 	require.True(t, s.after(time.Second).Waiting[0].Late)
 
 	s.do(&ops.PurgeDeletedLogsRequest{})
 	marked := s.now()
 	o = s.after(time.Hour)
 	require.Zero(t, o.Waiting[0].Count)
-	require.Equal(t, Backlog{Kind: "clean", Count: 1, Matching: 1, Items: []WaitingItem{{Name: "file 1", Bytes: 200, Since: marked, DueAt: unknown}}}, o.Waiting[1], "no cleaner runs")
+	require.Equal(t, Backlog{Kind: "clean", Count: 1, Matching: 1,
+		Items: []WaitingItem{{Name: "file 1", Bytes: 200, Since: marked, DueAt: unknown}}}, o.Waiting[1], "no cleaner runs")
 	s.schedule.Clean = Pace{Grace: time.Hour, Interval: time.Minute}
 	require.False(t, s.after(0).Waiting[1].Late)
 	require.True(t, s.after(time.Hour).Waiting[1].Late)
@@ -129,7 +131,8 @@ func TestTopicInTheTrashIsNotLate(t *testing.T) {
 	s.create("a", 1)
 	s.post("trash-topics", `{"topic_ids":["%s"]}`, idOf("a"))
 	deleted := s.now()
-	require.Equal(t, []WaitingItem{{Name: "a", Partitions: 1, Bytes: 0, Since: deleted, DueAt: deleted + 86_400_000}}, s.after(23 * time.Hour).Waiting[0].Items)
+	require.Equal(t, []WaitingItem{{Name: "a", Partitions: 1, Bytes: 0, Since: deleted, DueAt: deleted + 86_400_000}},
+		s.after(23 * time.Hour).Waiting[0].Items)
 	require.True(t, s.after(2 * time.Hour).Waiting[0].Late)
 }
 
@@ -248,5 +251,6 @@ func TestOldestOpenTransactionComesFirst(t *testing.T) {
 	}
 	open := s.after(0).Waiting[4]
 	require.EqualValues(t, 2, open.Count)
-	require.Equal(t, WaitingItem{Name: "old", Bytes: unknown, Since: began, DueAt: began + 60_000, partitionsByTopic: map[string]int64{}}, open.Items[0])
+	require.Equal(t, WaitingItem{Name: "old", Bytes: unknown, Since: began, DueAt: began + 60_000, partitionsByTopic: map[string]int64{}},
+		open.Items[0])
 }

@@ -32,7 +32,8 @@ func TestTopicMetricsSumTheSmallest(t *testing.T) {
 func TestSortingComesBeforeTheLimit(t *testing.T) {
 	all := threeTopics(t).walk(MaxRows)
 	names := func(key string, descending bool) []string {
-		return column(all.Select(Selection{Limit: 2, Sort: key, Descending: descending}).Topics, func(t TopicSize) string { return t.TopicName })
+		selected := all.Select(Selection{Limit: 2, Sort: key, Descending: descending})
+		return column(selected.Topics, func(t TopicSize) string { return t.TopicName })
 	}
 	require.Equal(t, []string{"b", "c"}, names("bytes", false))
 	require.Equal(t, []string{"c", "b"}, names("name", true))

@@ -168,7 +168,8 @@ func (sc *scan) scanOpenTransactions() error {
 			if t.Partitions <= left {
 				left -= t.Partitions
 				item.partitionsByTopic, lookupErr = partitionsByTopic(tx, t.Producer.ID)
-				item.Topics = slices.DeleteFunc(slices.Sorted(maps.Keys(item.partitionsByTopic)), func(name string) bool { return name == "" })
+				item.Topics = slices.Sorted(maps.Keys(item.partitionsByTopic))
+				item.Topics = slices.DeleteFunc(item.Topics, func(name string) bool { return name == "" })
 			}
 			sc.open.add(pace.withDueTime(item, item.Since, sc.now()))
 			return lookupErr == nil && sc.open.Count < MaxRows

@@ -117,7 +117,8 @@ func (f *acceptanceFlags) run(cmd *cobra.Command, l *config.Loaded, format *outp
 		return err
 	}
 	if l.Tables.StoreURL != "" {
-		outcome.Warn(acceptance.TableStoreUntested, "table.store.url was not tested: the table of the test was stored under the test's own prefix")
+		outcome.Warn(acceptance.TableStoreUntested,
+			"table.store.url was not tested: the table of the test was stored under the test's own prefix")
 	}
 	printDiagnostics(cmd, outcome)
 	report := &outcome.Report

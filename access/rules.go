@@ -3,6 +3,7 @@ package access
 import (
 	"iter"
 	"net/netip"
+	"slices"
 	"strings"
 	"time"
 
@@ -38,8 +39,31 @@ type subject struct {
 
 // grants are the ACLs of one subject.
 type grants struct {
-	named    map[string][]grant
-	patterns []grant // prefixes and *
+	named map[string][]grant
+	// prefixed has the ACLs for * under the empty prefix.
+	prefixed      map[string][]grant
+	prefixLengths []int // of the keys of prefixed, ascending
+}
+
+// covering yields the lists of ACLs whose resource patterns match a name.
+func (g *grants) covering(name string) iter.Seq[[]grant] {
+	return func(yield func([]grant) bool) {
+		if !yield(g.named[name]) {
+			return
+		}
+		for _, length := range g.prefixLengths {
+			if length > len(name) || !yield(g.prefixed[name[:length]]) {
+				return
+			}
+		}
+	}
+}
+
+func (g *grants) addPrefixed(prefix string, acl grant) {
+	g.prefixed[prefix] = append(g.prefixed[prefix], acl)
+	if at, found := slices.BinarySearch(g.prefixLengths, len(prefix)); !found {
+		g.prefixLengths = slices.Insert(g.prefixLengths, at, len(prefix))
+	}
 }
 
 type grant struct {
@@ -92,12 +116,15 @@ func (r *rules) addACL(row store.ACL) {
 
 func (r *rules) index(key subject, acl ops.ACL) {
 	if r.acls[key] == nil {
-		r.acls[key] = &grants{named: map[string][]grant{}}
+		r.acls[key] = &grants{named: map[string][]grant{}, prefixed: map[string][]grant{}}
 	}
 	of, g := r.acls[key], grant{acl, acl.Network()}
-	if acl.PatternType == ops.PatternPrefixed || acl.ResourceName == ops.Wildcard {
-		of.patterns = append(of.patterns, g)
-	} else {
+	switch {
+	case acl.PatternType == ops.PatternPrefixed:
+		of.addPrefixed(acl.ResourceName, g)
+	case acl.ResourceName == ops.Wildcard:
+		of.addPrefixed("", g)
+	default:
 		of.named[acl.ResourceName] = append(of.named[acl.ResourceName], g)
 	}
 }
@@ -166,7 +193,7 @@ func (r *rules) grant(id *Identity, right Right) bool {
 // match applies the ACLs of one type of resource. What is denied is not allowed.
 func (r *rules) match(id *Identity, right Right) (allowed, denied bool) {
 	for of := range r.of(id, right.ResourceType) {
-		for _, list := range [...][]grant{of.named[right.Name], of.patterns} {
+		for list := range of.covering(right.Name) {
 			for i := range list {
 				if !list[i].applies(id, right) {
 					continue
@@ -184,15 +211,15 @@ func (r *rules) match(id *Identity, right Right) (allowed, denied bool) {
 func (g *grant) applies(id *Identity, right Right) bool {
 	operation := Operation(g.Operation)
 	meant := operation == All || operation == right.Operation || g.Permission == ops.Allow && implied[operation] == right.Operation
-	return meant && g.Covers(right.Name) && (g.Host == ops.Wildcard || g.network.Contains(id.Host))
+	return meant && (g.Host == ops.Wildcard || g.network.Contains(id.Host))
 }
 
 // grantSomeTopic says whether there could be a topic on which the operation is granted.
 func (r *rules) grantSomeTopic(id *Identity, operation Operation) bool {
 	for of := range r.of(id, ops.ResourceTopic) {
-		for i := range of.patterns {
+		for prefix := range of.prefixed {
 			// A name that the pattern covers, and that no ACL for a real topic does.
-			if r.grant(id, operation.Topic(of.patterns[i].ResourceName+"\x00")) {
+			if r.grant(id, operation.Topic(prefix+"\x00")) {
 				return true
 			}
 		}

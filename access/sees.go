@@ -58,8 +58,8 @@ func (r *rules) sampleNames(id *Identity, resourceType string) iter.Seq[string] 
 			return
 		}
 		for of := range r.of(id, resourceType) {
-			for i := range of.patterns {
-				if !yield(of.patterns[i].ResourceName + unnamed) {
+			for prefix := range of.prefixed {
+				if !yield(prefix + unnamed) {
 					return
 				}
 			}

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"slices"
 
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/ops"
@@ -78,6 +79,32 @@ func (l *Lookup) Current(ctx context.Context, c *Topics, name string, id store.T
 	l.index = max(l.index, read.AppliedIndex)
 	l.known[ref] = t
 	return t, nil
+}
+
+// LoadCurrent reads many topics in few calls, so that Current needs no call for each of them. After an error, Current fails.
+func (l *Lookup) LoadCurrent(ctx context.Context, c *Topics, names []string) {
+	if len(names) <= leaderLookups {
+		return
+	}
+	if l.known == nil {
+		l.known = make(map[topicRef]*ops.TopicInfo, len(names))
+	}
+	// A batch is small enough for the limit of a request's size, even if all names have the maximum length.
+	const batchSize = 1000
+	names = slices.DeleteFunc(slices.Clone(names), func(name string) bool { return ops.CheckTopicName(name) != nil })
+	for batch := range slices.Chunk(names, min(max(c.plane.Settings().Limits.Items, 1), batchSize)) {
+		found, err := c.plane.FindTopics(ctx, &ops.FindTopicsRequest{TopicNames: batch})
+		if err != nil {
+			l.err = err
+			return
+		}
+		for _, name := range batch {
+			l.known[topicRef{name: name}] = nil
+		}
+		for i := range found.Topics {
+			l.known[topicRef{name: found.Topics[i].TopicName}] = &found.Topics[i]
+		}
+	}
 }
 
 // isValidTopicRef reports whether a topic can have that name or, without one, that id.

@@ -65,7 +65,7 @@ func SetMode(view *journal.View, subject string, mode records.Mode, force bool) 
 func hasSchemas(x *index.Index, subject string) bool {
 	isLive := func(subject string) bool { return len(Live.Of(x, subject)) > 0 }
 	if subject == records.Global {
-		return slices.ContainsFunc(x.Subjects(), isLive)
+		return slices.ContainsFunc(x.Subjects(""), isLive)
 	}
 	return isLive(subject)
 }

@@ -64,6 +64,9 @@ func (x *Index) position(subject string, version int32) (int, bool) {
 
 func (x *Index) put(v *Version) {
 	x.share(v)
+	if x.subjects[v.Subject] == nil {
+		x.sortedSubjects.Store(nil)
+	}
 	if i, found := x.position(v.Subject, v.Version); found {
 		x.unlink(x.subjects[v.Subject][i])
 		x.subjects[v.Subject][i] = v
@@ -92,6 +95,7 @@ func (x *Index) remove(subject string, version int32) {
 	x.subjects[subject] = slices.Delete(x.subjects[subject], i, i+1)
 	if len(x.subjects[subject]) == 0 {
 		delete(x.subjects, subject)
+		x.sortedSubjects.Store(nil)
 	}
 }
 

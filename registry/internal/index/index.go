@@ -3,7 +3,10 @@ package index
 import (
 	"maps"
 	"slices"
+	"sort"
+	"strings"
 	"sync"
+	"sync/atomic"
 
 	"github.com/cpnode/cpnode/registry/internal/records"
 )
@@ -23,6 +26,9 @@ type Index struct {
 	usage     usage
 	marker    records.Marker
 	versions  int
+
+	// sortedSubjects caches the keys of subjects, and is nil after they have changed. Readers fill it under mu's read lock.
+	sortedSubjects atomic.Pointer[[]string]
 }
 
 // target is what a reference points to.
@@ -54,13 +60,20 @@ func New() *Index {
 	}
 }
 
-// Subjects returns the sorted names of all subjects that have a version, even a soft-deleted one.
-func (x *Index) Subjects() []string {
+// Subjects returns the sorted names of the subjects with a prefix that have a version, even a soft-deleted one. The slice must not be
+// changed.
+func (x *Index) Subjects(prefix string) []string {
 	x.mu.RLock()
-	names := slices.Collect(maps.Keys(x.subjects))
+	sorted := x.sortedSubjects.Load()
+	if sorted == nil {
+		sorted = new(slices.Sorted(maps.Keys(x.subjects)))
+		x.sortedSubjects.Store(sorted)
+	}
 	x.mu.RUnlock()
-	slices.Sort(names)
-	return names
+	first, _ := slices.BinarySearch(*sorted, prefix)
+	names := (*sorted)[first:]
+	end := sort.Search(len(names), func(i int) bool { return !strings.HasPrefix(names[i], prefix) })
+	return names[:end:end]
 }
 
 // Versions returns those of a subject in ascending order, with the soft-deleted ones. The caller owns the slice.

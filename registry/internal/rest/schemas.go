@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"iter"
 	"math"
 	"slices"
 	"strconv"
@@ -216,13 +217,19 @@ func (q *request) listSchemas() (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	filter := q.filter()
+	latestOnly := q.flag("latestOnly")
+	offset, _ := q.number("offset") // page reports the error
 	var found []*index.Version
-	for _, subject := range subjects {
-		versions := q.filter().Of(x, subject)
-		if q.flag("latestOnly") {
+	for subject := range subjects {
+		versions := filter.Of(x, subject)
+		if latestOnly {
 			versions = versions[max(len(versions)-1, 0):]
 		}
 		found = append(found, versions...)
+		if len(found)-searchLimit >= max(offset, 0) { // no page extends further
+			break
+		}
 	}
 	found, err = page(q, found, searchLimit)
 	return versionList(found), err
@@ -251,7 +258,7 @@ func (l versionList) writeTo(w io.Writer) error {
 }
 
 // searchSubjects returns those with the parameter subjectPrefix that the caller may describe.
-func (q *request) searchSubjects() (*index.Index, []string, error) {
+func (q *request) searchSubjects() (*index.Index, iter.Seq[string], error) {
 	prefix, err := withoutContext(q.query.Get("subjectPrefix"))
 	if err != nil {
 		return nil, nil, err
@@ -260,8 +267,13 @@ func (q *request) searchSubjects() (*index.Index, []string, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	hidden := func(subject string) bool { return !strings.HasPrefix(subject, prefix) || !q.sees(subject) }
-	return view.Index, slices.DeleteFunc(view.Subjects(), hidden), nil
+	return view.Index, func(yield func(string) bool) {
+		for _, subject := range view.Subjects(prefix) {
+			if q.sees(subject) && !yield(subject) {
+				return
+			}
+		}
+	}, nil
 }
 
 func (q *request) listSubjects() (any, error) {
@@ -270,7 +282,7 @@ func (q *request) listSubjects() (any, error) {
 		return nil, err
 	}
 	filter := q.listFilter()
-	return page(q, slices.DeleteFunc(subjects, func(subject string) bool {
+	return page(q, slices.DeleteFunc(slices.Collect(subjects), func(subject string) bool {
 		isLive := len(catalog.Live.Of(x, subject)) > 0
 		return filter == catalog.Live && !isLive || filter == catalog.OnlyDeleted && isLive
 	}), unlimited)

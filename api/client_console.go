@@ -19,6 +19,11 @@ func (c *Client) VisibleGroupIDs(ctx context.Context, r *console.GroupIDsRequest
 	return askConsole[console.GroupIDs](ctx, c, "group-ids", raftnode.Linearizable, r)
 }
 
+// VisibleGroups is VisibleGroupIDs with the members and the lag of each group.
+func (c *Client) VisibleGroups(ctx context.Context, r *console.GroupIDsRequest) (*ListedGroups, error) {
+	return askConsole[ListedGroups](ctx, c, "groups", raftnode.Linearizable, r)
+}
+
 // ClientProblems returns the recent problems of clients, as the web UI shows them to the client's user.
 func (c *Client) ClientProblems(ctx context.Context) (*console.ClientProblems, error) {
 	return askConsole[console.ClientProblems](ctx, c, "client-problems", raftnode.Stale, struct{}{})

@@ -61,6 +61,7 @@ func (s *Server) addConsoleRoutes(routes map[string]route) {
 	routes[consolePath+"table-rows"] = consoleRoute(s, nil, s.tableRows)
 	s.addSchemaRoutes(routes)
 	routes[consolePath+"group"] = consoleRoute(s, nil, s.group)
+	routes[consolePath+"groups"] = consoleRoute(s, nil, s.listGroups)
 	if s.config.Console.Export != nil {
 		routes[consolePath+"export"] = consoleRoute(s, nil, s.exportRecords)
 	}
@@ -143,6 +144,11 @@ func (s *Server) group(_ context.Context, identity *access.Identity, r *console.
 	if err := v.require(access.Describe.Group(r.GroupID), "ui-group"); err != nil {
 		return nil, err
 	}
+	return s.visibleGroup(v, r)
+}
+
+// visibleGroup is group without the check of the permission on the group.
+func (s *Server) visibleGroup(v visibility, r *console.GroupRequest) (*console.Group, error) {
 	g, err := s.config.Console.Group(r.GroupID)
 	if err != nil || g == nil {
 		return g, err

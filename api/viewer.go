@@ -62,33 +62,3 @@ func (e *Embedded) permittedActions(user *access.Identity, r *console.ViewerRequ
 func (s *Server) viewer(_ context.Context, identity *access.Identity, r *console.ViewerRequest) (any, error) {
 	return s.embedded.ViewerOf(identity, r), nil
 }
-
-// groupIDRows is the size of a page of group ids, which every node's limits allow.
-const groupIDRows = 100
-
-// groupIDs lists the groups that the user may see. It reads on until it has one beyond the page, so that not even More reveals a
-// hidden group.
-func (s *Server) groupIDs(ctx context.Context, identity *access.Identity, r *console.GroupIDsRequest) (any, error) {
-	v := s.embedded.visibilityOf(identity)
-	visible := &console.GroupIDs{IDs: []string{}}
-	for after := r.After; ; {
-		page, err := s.embedded.ListGroups(ctx, &ops.ListGroupsRequest{After: after, BrokerID: -1, Limit: groupIDRows}, Stale())
-		if err != nil {
-			return nil, err
-		}
-		for _, g := range page.Groups {
-			after = g.GroupID
-			if !v.shows(ops.ResourceGroup, g.GroupID) {
-				continue
-			}
-			if len(visible.IDs) == groupIDRows {
-				visible.More = true
-				return visible, nil
-			}
-			visible.IDs = append(visible.IDs, g.GroupID)
-		}
-		if !page.More {
-			return visible, nil
-		}
-	}
-}

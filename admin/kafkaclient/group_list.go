@@ -36,6 +36,18 @@ func (l *GroupList) markIncomplete(missing *UnresponsiveBroker) {
 
 // ListGroups describes all groups. An unresponsive broker makes the list incomplete, and is not an error.
 func (c *Client) ListGroups(ctx context.Context) (*GroupList, error) {
+	return c.listGroups(ctx, c.Groups)
+}
+
+// ListGroupsWithoutOffsets is ListGroups without the partitions and the lag of the groups, which take most of the time. The user must be
+// allowed to describe the groups' topics.
+func (c *Client) ListGroupsWithoutOffsets(ctx context.Context) (*GroupList, error) {
+	return c.listGroups(ctx, func(ctx context.Context, ids ...string) ([]*Group, error) {
+		return c.describeInBatches(ctx, ids, func(context.Context, []*Group) error { return nil })
+	})
+}
+
+func (c *Client) listGroups(ctx context.Context, describe func(context.Context, ...string) ([]*Group, error)) (*GroupList, error) {
 	list := new(GroupList)
 	ids, err := c.listGroupIDs(ctx, list)
 	if err != nil {
@@ -43,7 +55,7 @@ func (c *Client) ListGroups(ctx context.Context) (*GroupList, error) {
 	}
 	// A coordinator may stop responding after the listing. Each pass removes at least one group, so the loop ends.
 	for {
-		list.Groups, err = c.Groups(ctx, ids...)
+		list.Groups, err = describe(ctx, ids...)
 		missing := c.watchdog.causeOf(err)
 		if missing == nil {
 			return list, err

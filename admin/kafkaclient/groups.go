@@ -110,6 +110,15 @@ func (c *Client) Groups(ctx context.Context, ids ...string) ([]*Group, error) {
 }
 
 func (c *Client) groups(ctx context.Context, ids ...string) ([]*Group, error) {
+	all, err := c.describeInBatches(ctx, ids, c.addOffsets)
+	if err != nil {
+		return nil, err
+	}
+	return all, c.addLag(ctx, all)
+}
+
+// describeInBatches returns the groups that exist, sorted by ID. complete adds more to each batch, and is retried with the batch.
+func (c *Client) describeInBatches(ctx context.Context, ids []string, complete func(context.Context, []*Group) error) ([]*Group, error) {
 	all := []*Group{}
 	for some := range slices.Chunk(ids, groupsAtOnce) {
 		var groups []*Group
@@ -117,7 +126,7 @@ func (c *Client) groups(ctx context.Context, ids ...string) ([]*Group, error) {
 			if groups, err = c.describe(ctx, some); err != nil {
 				return err
 			}
-			return c.addOffsets(ctx, groups)
+			return complete(ctx, groups)
 		})
 		if err != nil {
 			return nil, err
@@ -125,7 +134,7 @@ func (c *Client) groups(ctx context.Context, ids ...string) ([]*Group, error) {
 		all = append(all, groups...)
 	}
 	slices.SortFunc(all, func(a, b *Group) int { return strings.Compare(a.ID, b.ID) })
-	return all, c.addLag(ctx, all)
+	return all, nil
 }
 
 // describe asks for classic groups first, and for the rest as groups of the newer types.
@@ -195,7 +204,8 @@ func (c *Client) describeNewerTypes(ctx context.Context, ids []string) (groups [
 		var found []*Group
 		found, err = kind.describe(ctx, ids)
 		groups = append(groups, found...)
-		ids = slices.DeleteFunc(ids, func(id string) bool { return slices.Contains(idsOf(found), id) })
+		foundIDs := idsOf(found)
+		ids = slices.DeleteFunc(ids, func(id string) bool { return slices.Contains(foundIDs, id) })
 	}
 	return groups, err
 }

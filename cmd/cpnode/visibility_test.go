@@ -175,7 +175,7 @@ func (c *sharedCluster) checkCommandLine(r role) {
 }
 
 func (c *sharedCluster) checkWebUI(r role) {
-	for _, route := range []string{"list-topics", "get-overview", "get-cost", "group-ids"} {
+	for _, route := range []string{"list-topics", "get-overview", "get-cost", "group-ids", "groups"} {
 		_, response := c.request(r.user, http.MethodPost, "/ui/api/"+route, "{}")
 		require.Equal(c, r.sees, namesIn(response), "%s as %s", route, r.user)
 	}

@@ -58,27 +58,6 @@ func (f *source) noteHiddenTopics() {
 	}
 }
 
-// all returns the groups in the order of their ids.
-func (f *source) all(ctx context.Context) (*kafkaclient.GroupList, error) {
-	if f.needsNode() {
-		return f.allAtNode(ctx)
-	}
-	list, err := f.s.ListGroups(ctx)
-	if err != nil {
-		return nil, err
-	}
-	if f.fallsBackToNode(list.Err()) {
-		complete, err := f.allAtNode(ctx)
-		if err == nil {
-			return complete, nil
-		}
-		output.Warn(f.s.Cmd, "cannot read the groups from a node: "+connection.ExplainNoAnswer(err).Error())
-		return list, ctx.Err()
-	}
-	f.addTimeLag(ctx, list.Groups...)
-	return list, nil
-}
-
 func (f *source) one(ctx context.Context, id string) (*kafkaclient.Group, error) {
 	if !f.needsNode() {
 		g, err := f.s.Group(ctx, id)
@@ -106,46 +85,6 @@ func (f *source) fallsBackToNode(err error) bool {
 	return true
 }
 
-func (f *source) allAtNode(ctx context.Context) (*kafkaclient.GroupList, error) {
-	ids, err := f.idsAtNode(ctx)
-	if err != nil {
-		return nil, err
-	}
-	groups, err := f.groupsAtNode(ctx, ids)
-	return &kafkaclient.GroupList{Groups: groups}, err
-}
-
-func (f *source) idsAtNode(ctx context.Context) (ids []string, _ error) {
-	for request := new(console.GroupIDsRequest); ; request.After = ids[len(ids)-1] {
-		page, err := f.s.HTTP.VisibleGroupIDs(ctx, request)
-		if err != nil {
-			return nil, err
-		}
-		ids = append(ids, page.IDs...)
-		if !page.More || len(page.IDs) == 0 {
-			return ids, nil
-		}
-	}
-}
-
-// groupsAtNode leaves out the groups that were deleted meanwhile.
-func (f *source) groupsAtNode(ctx context.Context, ids []string) ([]*kafkaclient.Group, error) {
-	groups := make([]*kafkaclient.Group, len(ids))
-	calls, ctx := errgroup.WithContext(ctx)
-	calls.SetLimit(requestsAtOnce)
-	for i, id := range ids {
-		calls.Go(func() (err error) {
-			groups[i], err = f.groupAtNode(ctx, id)
-			if errors.Is(err, kafkaclient.ErrNoGroup) {
-				return nil
-			}
-			return err
-		})
-	}
-	err := calls.Wait()
-	return slices.DeleteFunc(groups, func(g *kafkaclient.Group) bool { return g == nil }), err
-}
-
 func (f *source) groupAtNode(ctx context.Context, id string) (*kafkaclient.Group, error) {
 	shown, err := f.s.HTTP.VisibleGroup(ctx, id)
 	if err != nil {
@@ -158,31 +97,52 @@ func (f *source) groupAtNode(ctx context.Context, id string) (*kafkaclient.Group
 	if err != nil {
 		return nil, err
 	}
+	return storedGroup(id, shown, lags), nil
+}
+
+// storedGroup converts a node's description of a group.
+func storedGroup(id string, shown *console.Group, lags []survey.PartitionLag) *kafkaclient.Group {
 	g := &kafkaclient.Group{
 		ID: id, Type: shown.Type, State: shown.State, ProtocolType: shown.ProtocolType, Assignor: shown.Assignor,
-		Coordinator: shown.BrokerID, Members: []kafkaclient.Member{}, Partitions: []kafkaclient.GroupPartition{},
+		Coordinator: shown.BrokerID, Members: []kafkaclient.Member{},
 	}
-	owners := map[partition]string{}
 	for _, m := range shown.Members {
 		g.Members = append(g.Members, memberOf(m))
-		for _, a := range m.Assigned {
-			for _, index := range a.Partitions {
-				owners[partition{a.Topic, index}] = m.ID
+	}
+	partitions := make([]kafkaclient.GroupPartition, 0, len(lags))
+	for _, lag := range lags {
+		partitions = append(partitions, kafkaclient.GroupPartition{
+			Topic: lag.TopicName, Partition: lag.Partition, Offset: lag.Offset, EndOffset: lag.HighWatermark,
+			LagRecords: lag.LagRecords, LagMs: lag.LagMs,
+		})
+	}
+	slices.SortFunc(partitions, func(a, b kafkaclient.GroupPartition) int {
+		return cmp.Or(strings.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
+	})
+	setPartitions(g, partitions)
+	return g
+}
+
+// setPartitions gives a group its partitions, with their owners among the group's members, and sums their lag.
+func setPartitions(g *kafkaclient.Group, partitions []kafkaclient.GroupPartition) {
+	owners := map[partition]string{}
+	for _, m := range g.Members {
+		for topic, indexes := range m.Assignment {
+			for _, index := range indexes {
+				owners[partition{topic, index}] = m.ID
 			}
 		}
 	}
-	for p, lag := range lags {
-		g.Partitions = append(g.Partitions, kafkaclient.GroupPartition{
-			Topic: p.topic, Partition: p.index, Offset: lag.Offset, EndOffset: lag.HighWatermark,
-			LagRecords: lag.LagRecords, LagMs: lag.LagMs, MemberID: owners[p],
-		})
-		g.LagRecords += lag.LagRecords
-		g.LagMs = max(g.LagMs, lag.LagMs)
+	g.Partitions = partitions
+	if partitions == nil {
+		g.Partitions = []kafkaclient.GroupPartition{} // never null in JSON
 	}
-	slices.SortFunc(g.Partitions, func(a, b kafkaclient.GroupPartition) int {
-		return cmp.Or(strings.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
-	})
-	return g, nil
+	for i := range partitions {
+		p := &partitions[i]
+		p.MemberID = owners[partition{p.Topic, p.Partition}]
+		g.LagRecords += p.LagRecords
+		g.LagMs = max(g.LagMs, p.LagMs)
+	}
 }
 
 func memberOf(m console.Member) kafkaclient.Member {
@@ -214,13 +174,8 @@ type partition struct {
 	index int32
 }
 
-func (f *source) lagsAtNode(ctx context.Context, id string, options ...api.Option) (map[partition]survey.PartitionLag, error) {
-	lags := map[partition]survey.PartitionLag{}
-	err := f.eachLagPage(ctx, id, options, func(page *api.GetGroupLagResponse) {
-		for _, p := range page.Partitions {
-			lags[partition{p.TopicName, p.Partition}] = p
-		}
-	})
+func (f *source) lagsAtNode(ctx context.Context, id string, options ...api.Option) (lags []survey.PartitionLag, err error) {
+	err = f.eachLagPage(ctx, id, options, func(page *api.GetGroupLagResponse) { lags = append(lags, page.Partitions...) })
 	return lags, err
 }
 
@@ -257,9 +212,13 @@ func (f *source) setTimeLag(ctx context.Context, g *kafkaclient.Group) error {
 	if f.s.HTTP == nil {
 		return errors.New("it requires --endpoints in addition to the Kafka address")
 	}
-	lags, err := f.lagsAtNode(ctx, g.ID, f.view.ReadOptions()...)
+	listed, err := f.lagsAtNode(ctx, g.ID, f.view.ReadOptions()...)
 	if err != nil {
 		return err
+	}
+	lags := map[partition]survey.PartitionLag{}
+	for _, p := range listed {
+		lags[partition{p.TopicName, p.Partition}] = p
 	}
 	g.ExcludeGaps(func(topic string, index int32) int64 { return lags[partition{topic, index}].GapOffsets })
 	g.SetUnstartedShareLag(func(topic string, index int32) int64 { return lags[partition{topic, index}].LagRecords })

@@ -20,6 +20,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"runtime/debug"
 	"slices"
 	"strings"
@@ -46,6 +47,7 @@ type Options struct {
 	More     *Works        // offered beside the released workloads; optional, and set before AddFlags
 
 	MirrorMaker string // its Java class path; optional
+	Probes      string // regular expression that selects the probes of large-cluster; empty selects all
 
 	// These options change the selected rows of the matrix.
 	ProducerConfig []string // KEY=VALUE settings of the producers
@@ -73,6 +75,7 @@ func (o *Options) AddFlags(flags *pflag.FlagSet) {
 		flags.StringArrayVar(&o.TopicConfig, "topic-config", nil, "`KEY=VALUE` for the topic of the matrix, repeatable")
 		flags.IntVar(&o.Producers, "producers", 0,
 			"run this `number` of the 60 producers in a row of the matrix, a multiple of 3 (default: as many as two cores can carry)")
+		flags.StringVar(&o.Probes, "probes", "", "run only the probes of large-cluster whose names match this `regexp`")
 		flags.IntVar(&o.Kills, "kills", 0, "`number` of trials in each scenario of failover (default: 10, and fewer for the variants)")
 		flags.StringArrayVar(&o.ClientConfig, "client-config", nil,
 			"`LIBRARY:KEY=VALUE` for the clients of failover, repeatable; LIBRARY is java, librdkafka, franz-go or sarama")
@@ -100,11 +103,15 @@ func (o Options) resolve() (options, error) {
 	if err := errors.Join(matrix.validate(), failover.validate()); err != nil {
 		return options{}, err
 	}
+	probes, err := regexp.Compile(o.Probes)
+	if err != nil {
+		return options{}, fmt.Errorf("--probes: %w", err)
+	}
 	works, err := o.selectWorks()
 	return options{
 		kafka: o.Script, binary: o.Binary, baseline: o.Baseline, works: works, quick: o.Quick, duration: o.Duration,
 		profiles: o.Profiles, charts: o.Charts, objects: cmp.Or(o.Objects, objectsDirectory()), keep: o.Keep, flags: strings.Fields(o.Serve),
-		mirrorMaker: o.MirrorMaker, matrix: matrix, failover: failover,
+		mirrorMaker: o.MirrorMaker, matrix: matrix, failover: failover, probes: probes,
 	}, err
 }
 
@@ -125,6 +132,7 @@ type options struct {
 	mirrorMaker string // class path
 	matrix      matrixOptions
 	failover    failoverOptions
+	probes      *regexp.Regexp
 }
 
 // Run measures the selected workloads and logs its progress to stderr. A failed workload does not stop

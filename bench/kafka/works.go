@@ -52,6 +52,7 @@ func CheckoutWorks() *Works {
 		{name: "ceilings", measure: ceilings, limit: 5 * time.Minute, extra: true},
 		{name: "commit-interval", measure: commitIntervals, limit: 12 * time.Minute, extra: true},
 		{name: "large-state", measure: largeState, limit: 40 * time.Minute, extra: true},
+		{name: "large-cluster", measure: largeCluster, limit: 40 * time.Minute, extra: true},
 		{name: "company", measure: company, limit: 40 * time.Minute, extra: true},
 		{name: "company-mirror", measure: companyMirror, limit: 25 * time.Minute, extra: true},
 

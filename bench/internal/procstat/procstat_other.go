@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/prometheus/procfs"
+	"golang.org/x/sys/unix"
 )
 
 func usageOf(pid int) (Usage, error) {
@@ -14,11 +15,20 @@ func usageOf(pid int) (Usage, error) {
 	if err != nil {
 		return Usage{}, err
 	}
-	stat, statErr := p.Stat()
+	cpu, cpuErr := cpuTime(pid)
 	io, ioErr := p.IO()
 	status, statusErr := p.NewStatus()
 	return Usage{
-		CPU: time.Duration(stat.CPUTime() * float64(time.Second)), Written: int64(io.WriteBytes),
+		CPU: cpu, Written: int64(io.WriteBytes),
 		Resident: int64(status.VmRSS), Own: int64(status.RssAnon),
-	}, errors.Join(statErr, ioErr, statusErr)
+	}, errors.Join(cpuErr, ioErr, statusErr)
+}
+
+// cpuTime reads the CPU clock of a process. /proc has the same time, but only in steps of 10 ms.
+func cpuTime(pid int) (time.Duration, error) {
+	const scheduledTime = 2                 // CPUCLOCK_SCHED
+	clock := int32(^pid<<3 | scheduledTime) // as clock_getcpuclockid computes it
+	var used unix.Timespec
+	err := unix.ClockGettime(clock, &used)
+	return time.Duration(used.Nano()), err
 }

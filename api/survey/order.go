@@ -26,13 +26,24 @@ var (
 // IsSortKey reports whether Select can order topics or groups by key.
 func IsSortKey(key string) bool { return topicOrders[key] != nil || groupOrders[key] != nil }
 
-// sortedCopy returns a sorted copy of rows, or rows itself if order is nil.
+// sortedCopy returns a sorted copy of rows, or rows itself if order is nil. Equal rows keep their order.
 func sortedCopy[T any](rows []T, order func(a, b T) int, descending bool) []T {
-	switch {
-	case order == nil:
+	if order == nil {
 		return rows
-	case descending:
-		return slices.SortedStableFunc(slices.Values(rows), func(a, b T) int { return order(b, a) })
 	}
-	return slices.SortedStableFunc(slices.Values(rows), order)
+	direction := 1
+	if descending {
+		direction = -1
+	}
+	// A stable sort of the rows themselves would move each of these large structs O(log² n) times.
+	positions := make([]int, len(rows))
+	for i := range positions {
+		positions[i] = i
+	}
+	slices.SortFunc(positions, func(a, b int) int { return cmp.Or(direction*order(rows[a], rows[b]), a-b) })
+	sorted := make([]T, len(rows))
+	for i, position := range positions {
+		sorted[i] = rows[position]
+	}
+	return sorted
 }

@@ -32,25 +32,24 @@ const (
 )
 
 // skipMarkers returns the first offset at or after offset that the state does not identify as a transaction marker, or as
-// part of a restore's offset gap. It skips at most maxMarkers markers.
-func skipMarkers(tx *store.ReadTx, l *store.Log, offset int64) (int64, error) {
-	for range maxMarkers {
+// part of a restore's offset gap. It skips at most maxMarkers markers. It also returns the first batch from there on, or nil.
+func skipMarkers(tx *store.ReadTx, l *store.Log, offset int64) (int64, *store.Batch, error) {
+	for skipped := 0; ; skipped++ {
 		offset = l.LeaderEpochs().SkipGap(offset)
 		batches := tx.Batches(l, offset)
 		if !batches.Next() {
-			return offset, batches.Err()
+			return offset, nil, batches.Err()
 		}
 		b := batches.Batch()
-		if b.ByteSize != store.MarkerBytes || b.BaseOffset != offset {
-			break
+		if b.ByteSize != store.MarkerBytes || b.BaseOffset != offset || skipped == maxMarkers {
+			return offset, b, nil
 		}
 		f, _, err := tx.File(b.FileID)
 		if err != nil || f.Reason != store.FileReasonMarker {
-			return offset, err
+			return offset, b, err
 		}
 		offset++
 	}
-	return offset, nil
 }
 
 // gapIsLikely reports whether the log from offset on may hold only markers and aborted records. That is so if few offsets

@@ -210,7 +210,7 @@ func (q *lagQuery) measureLag(p *PartitionLag, t *store.Topic, k store.LogKey, l
 	// still identifies.
 	at := position{gapKey{q.group, l.ID}, t.Name, k.Partition, unread, o.Offset}
 	known := q.gaps.knownEnd(at, q.nowMs)
-	first, err := skipMarkers(q.tx, l, known)
+	first, batch, err := skipMarkers(q.tx, l, known)
 	if err != nil {
 		return err
 	}
@@ -220,7 +220,7 @@ func (q *lagQuery) measureLag(p *PartitionLag, t *store.Topic, k store.LogKey, l
 	if first >= l.HighWatermark {
 		return nil
 	}
-	earliest, latest, err := appendTimeBounds(q.tx, l, first)
+	earliest, latest, err := appendTimeBounds(q.tx, l, batch, first)
 	if earliest == 0 {
 		earliest = t.CreatedAt
 	}
@@ -240,24 +240,23 @@ func (q *lagQuery) measureLag(p *PartitionLag, t *store.Topic, k store.LogKey, l
 
 // appendTimeBounds returns the earliest and latest time, in Unix ms, at which the record at offset can have been appended.
 // They can differ, because a merged batch does not keep the append time of each record. earliest is 0 if the log gives no
-// lower bound.
-func appendTimeBounds(tx *store.ReadTx, l *store.Log, offset int64) (earliest, latest int64, err error) {
-	batches := tx.Batches(l, offset)
-	if !batches.Next() {
-		return 0, math.MaxInt64, batches.Err()
+// lower bound. b is the first batch from offset on, or nil.
+func appendTimeBounds(tx *store.ReadTx, l *store.Log, b *store.Batch, offset int64) (earliest, latest int64, err error) {
+	if b == nil {
+		return 0, math.MaxInt64, nil
 	}
-	b := *batches.Batch()
 	if offset < b.BaseOffset { // the record is in another tier
 		return 0, b.LogAppendTimestamp, nil
 	}
-	if earliest, err = tx.AppendedFrom(l, &b); err != nil || earliest != 0 {
+	if earliest, err = tx.AppendedFrom(l, b); err != nil || earliest != 0 {
 		if offset == b.BaseOffset {
 			return earliest, earliest, err
 		}
 		return earliest, b.LogAppendTimestamp, err
 	}
 	// The batch has no lower bound of its own, but it was not appended before the previous batch.
-	if batches = tx.Batches(l, max(0, b.BaseOffset-1)); batches.Next() && batches.Batch().ID != b.ID {
+	batches := tx.Batches(l, max(0, b.BaseOffset-1))
+	if batches.Next() && batches.Batch().ID != b.ID {
 		earliest = batches.Batch().LogAppendTimestamp
 	}
 	return earliest, b.LogAppendTimestamp, batches.Err()

@@ -13,6 +13,13 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
+// ListedGroupsRequest asks for the next groups that the caller sees, in the order of their ids.
+type ListedGroupsRequest struct {
+	After string `json:"after"`
+	// SumByTopic replaces the lags of a topic's partitions with one row, which has the sum of their records and their highest time lag.
+	SumByTopic bool `json:"sum_by_topic"`
+}
+
 // ListedGroups is a page of the groups that a user sees, in the order of their ids. Like the types of package console, it may change
 // with any release.
 type ListedGroups struct {
@@ -72,7 +79,7 @@ func (s *Server) groupIDs(ctx context.Context, identity *access.Identity, r *con
 }
 
 // listGroups is groupIDs with the members and the lag of each group.
-func (s *Server) listGroups(ctx context.Context, identity *access.Identity, r *console.GroupIDsRequest) (any, error) {
+func (s *Server) listGroups(ctx context.Context, identity *access.Identity, r *ListedGroupsRequest) (any, error) {
 	v := s.embedded.visibilityOf(identity)
 	page := &ListedGroups{Groups: []ListedGroup{}}
 	rows := 0
@@ -87,8 +94,11 @@ func (s *Server) listGroups(ctx context.Context, identity *access.Identity, r *c
 		}
 		listed := ListedGroup{ID: id, Group: g}
 		err = s.addVisibleLags(ctx, v, &listed)
-		page.Groups = append(page.Groups, listed)
 		rows += 1 + len(g.Members) + len(listed.Lags)
+		if r.SumByTopic {
+			listed.Lags = sumByTopic(listed.Lags)
+		}
+		page.Groups = append(page.Groups, listed)
 		return true, err
 	})
 }
@@ -121,4 +131,17 @@ func (s *Server) addVisibleLags(ctx context.Context, v visibility, listed *Liste
 		}
 	}
 	return nil
+}
+
+// sumByTopic needs the partitions of a topic to be adjacent.
+func sumByTopic(partitions []survey.PartitionLag) (topics []survey.PartitionLag) {
+	for _, p := range partitions {
+		if len(topics) == 0 || topics[len(topics)-1].TopicName != p.TopicName {
+			topics = append(topics, survey.PartitionLag{TopicName: p.TopicName})
+		}
+		sum := &topics[len(topics)-1]
+		sum.LagRecords += p.LagRecords
+		sum.LagMs = max(sum.LagMs, p.LagMs)
+	}
+	return topics
 }

@@ -36,23 +36,31 @@ func (l *GroupList) markIncomplete(missing *UnresponsiveBroker) {
 
 // ListGroups describes all groups. An unresponsive broker makes the list incomplete, and is not an error.
 func (c *Client) ListGroups(ctx context.Context) (*GroupList, error) {
-	return c.listGroups(ctx, c.Groups)
+	list := new(GroupList)
+	ids, err := c.describableGroupIDs(ctx, list)
+	if err != nil {
+		return nil, err
+	}
+	return c.describeListed(ctx, list, ids, c.Groups)
 }
 
 // ListGroupsWithoutOffsets is ListGroups without the partitions and the lag of the groups, which take most of the time. The user must be
-// allowed to describe the groups' topics.
+// allowed to describe every group that the brokers list, and its topics.
 func (c *Client) ListGroupsWithoutOffsets(ctx context.Context) (*GroupList, error) {
-	return c.listGroups(ctx, func(ctx context.Context, ids ...string) ([]*Group, error) {
-		return c.describeInBatches(ctx, ids, func(context.Context, []*Group) error { return nil })
-	})
-}
-
-func (c *Client) listGroups(ctx context.Context, describe func(context.Context, ...string) ([]*Group, error)) (*GroupList, error) {
 	list := new(GroupList)
 	ids, err := c.listGroupIDs(ctx, list)
 	if err != nil {
 		return nil, err
 	}
+	return c.describeListed(ctx, list, ids, func(ctx context.Context, ids ...string) ([]*Group, error) {
+		return c.describeInBatches(ctx, ids, func(context.Context, []*Group) error { return nil })
+	})
+}
+
+// describeListed adds the groups to list, except those of unresponsive brokers.
+func (c *Client) describeListed(
+	ctx context.Context, list *GroupList, ids []string, describe func(context.Context, ...string) ([]*Group, error),
+) (_ *GroupList, err error) {
 	// A coordinator may stop responding after the listing. Each pass removes at least one group, so the loop ends.
 	for {
 		list.Groups, err = describe(ctx, ids...)
@@ -73,8 +81,17 @@ func (c *Client) listGroups(ctx context.Context, describe func(context.Context, 
 // the IDs from the other brokers.
 func (c *Client) GroupIDs(ctx context.Context) ([]string, error) {
 	list := new(GroupList)
-	ids, err := c.listGroupIDs(ctx, list)
+	ids, err := c.describableGroupIDs(ctx, list)
 	return ids, errors.Join(err, list.Err())
+}
+
+// describableGroupIDs is listGroupIDs without the groups that the user may list, but not describe.
+func (c *Client) describableGroupIDs(ctx context.Context, list *GroupList) ([]string, error) {
+	ids, err := c.listGroupIDs(ctx, list)
+	if err != nil {
+		return nil, err
+	}
+	return c.describableGroups(ctx, ids)
 }
 
 // listGroupIDs adds the unresponsive brokers to list.
@@ -95,10 +112,7 @@ func (c *Client) listGroupIDs(ctx context.Context, list *GroupList) ([]string, e
 		}
 		return listed, nil
 	})
-	if err != nil {
-		return nil, err
-	}
-	return c.describableGroups(ctx, listed.Groups())
+	return listed.Groups(), err
 }
 
 // describableGroups filters a listing, which has all groups if the user may describe the cluster. Fetching a group's offsets in no topic

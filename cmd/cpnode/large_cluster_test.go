@@ -120,6 +120,7 @@ func TestGroupListReadsTheLagInBulk(t *testing.T) {
 		require.Equal(t, want, list("--endpoints "+current.url))
 		require.Equal(t, 2, current.count("groups"))
 		require.Equal(t, 2, current.count("get-group-lag"), "the pages of the group that reads the wide topic")
+		require.Regexp(t, `\ng1 +Empty +0 +2 +\d+s +narrow +classic\n`, typing(t.T, exitOK, "", "group list --endpoints "+current.url))
 
 		older := startCountingProxy(t, node, "/ui/api/groups")
 		require.Equal(t, want, list("--endpoints "+older.url))

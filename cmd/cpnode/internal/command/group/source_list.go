@@ -56,10 +56,12 @@ func (f *source) allAtBrokers(ctx context.Context) (*kafkaclient.GroupList, erro
 	return list, err
 }
 
-// allAtNode returns the groups as a node has stored them.
+// allAtNode returns the groups as a node has stored them. Text output shows no partitions, so for text a group may have one
+// GroupPartition for each topic.
 func (f *source) allAtNode(ctx context.Context) (*kafkaclient.GroupList, error) {
 	list := &kafkaclient.GroupList{Groups: []*kafkaclient.Group{}}
-	for request := new(console.GroupIDsRequest); ; {
+	request := &api.ListedGroupsRequest{SumByTopic: *f.s.Flags.Output != output.JSON}
+	for {
 		page, err := f.s.HTTP.VisibleGroups(ctx, request)
 		if ops.HasCode(err, ops.UnknownOperation) {
 			return f.allAtOlderNode(ctx)

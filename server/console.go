@@ -1,15 +1,16 @@
 package server
 
 import (
+	"cmp"
 	"context"
-	"slices"
 	"strings"
 
-	"github.com/cpnode/cpnode/admin/kafkaclient"
+	"github.com/cpnode/cpnode/admin/topicadmin"
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/api/console"
 	"github.com/cpnode/cpnode/broker/browse"
 	"github.com/cpnode/cpnode/broker/group"
+	"github.com/cpnode/cpnode/internal/kafka/groupconfig"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode"
@@ -29,10 +30,11 @@ func (s *Server) addConsole(config *api.ServerConfig) error {
 	if err != nil {
 		return err
 	}
-	records := browse.New(s.readState, s.guarded).Records
+	browser := browse.New(s.readState, s.guarded)
+	records := browser.Records
 	config.Console = &api.Console{
 		Records: records, Export: s.exportWith(export.New(records)), Group: s.describeGroup, Configs: s.effectiveConfigs,
-		Act: s.newActions(schemas).Act, TableRows: s.firstTableRows(), CheckGroupConfig: s.config.Kafka.CheckGroupConfig,
+		Act: s.newActions(schemas, browser).Act, TableRows: s.firstTableRows(), CheckGroupConfig: s.config.Kafka.CheckGroupConfig,
 	}
 	if schemas != nil {
 		config.Console.Schemas = schemas
@@ -78,7 +80,7 @@ func (s *Server) effectiveConfigs(ctx context.Context, r *console.Subject) ([]co
 		if err != nil || t.Error != ops.None {
 			return []console.Config{}, err
 		}
-		return s.config.Kafka.EffectiveTopicConfig(&t.TopicInfo), nil
+		return s.topicConfig(&t.TopicInfo), nil
 	case r.GroupID != nil:
 		return s.groupConfig(*r.GroupID)
 	case kafka != nil:
@@ -87,29 +89,40 @@ func (s *Server) effectiveConfigs(ctx context.Context, r *console.Subject) ([]co
 	return []console.Config{}, nil
 }
 
-// groupConfig has the keys that are set, and the defaults that apply to the group's type. A group that does not exist has all.
-func (s *Server) groupConfig(id string) ([]console.Config, error) {
-	var set map[string]string
-	var row store.Group
-	var exists bool
-	err := s.readState(func(tx *store.ReadTx) (err error) {
-		if row, exists, err = tx.Group(id); err == nil {
-			set, err = tx.GroupConfig(id)
+// topicConfig marks the keys that a topic sets in vain. The brokers of a classic topic act on all keys.
+func (s *Server) topicConfig(t *ops.TopicInfo) []console.Config {
+	configs := s.config.Kafka.EffectiveTopicConfig(t)
+	for i, c := range configs {
+		if _, isSet := t.Config[c.Name]; isSet && t.Origin != store.OriginClassic.String() {
+			configs[i].NoEffect = topicadmin.NoEffect(c.Name, c.Value)
 		}
+	}
+	return configs
+}
+
+// groupConfig has the keys that are set, and the defaults that apply to the group's type. A group that does not exist has all.
+func (s *Server) groupConfig(id string) (configs []console.Config, _ error) {
+	var set map[string]string
+	err := s.readState(func(tx *store.ReadTx) (err error) {
+		set, err = tx.GroupConfig(id)
 		return err
 	})
-	return slices.DeleteFunc(s.config.Kafka.EffectiveGroupConfig(set), func(c console.Config) bool {
-		if !exists || c.Source == kafkaclient.SourceGroup { // the page must be able to remove any key that is set
-			return false
+	g, inspectErr := group.Inspect(s.readState, id)
+	var groupType groupconfig.GroupType
+	if g != nil {
+		groupType = groupconfig.GroupType(g.Type)
+	}
+	for _, c := range s.config.Kafka.EffectiveGroupConfig(set) {
+		key := groupconfig.Find(c.Name)
+		_, isSet := set[c.Name]
+		if isSet {
+			c.NoEffect = key.NoEffect(groupType)
 		}
-		switch kind, _, _ := strings.Cut(c.Name, "."); kind {
-		case ops.ConsumerGroupType:
-			return row.Share || row.Streams
-		case ops.StreamsGroupType:
-			return !row.Streams
+		if isSet || g == nil || key.GroupType == groupType { // the page must be able to remove any key that is set
+			configs = append(configs, c)
 		}
-		return !row.Share
-	}), err
+	}
+	return append([]console.Config{}, configs...), cmp.Or(err, inspectErr) // never null in JSON
 }
 
 func (s *Server) readState(fn func(*store.ReadTx) error) error {

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/access"
+	"github.com/cpnode/cpnode/api/console"
+	"github.com/cpnode/cpnode/broker/browse"
 	"github.com/cpnode/cpnode/server/internal/action"
 	"github.com/cpnode/cpnode/server/internal/schemaview"
 )
@@ -13,9 +15,11 @@ import (
 // catchUpTimeout bounds the wait of an action for this node's state.
 const catchUpTimeout = 2 * time.Second
 
-func (s *Server) newActions(schemas *schemaview.View) *action.Runner {
+func (s *Server) newActions(schemas *schemaview.View, records *browse.Browser) *action.Runner {
 	c := action.Config{ReadOnly: s.config.UIReadOnly, Schemas: schemas, CatchUp: s.catchUp, Audit: s.plane.Guard().Record}
 	c.Viewer = s.plane.ViewerOf
+	c.Records = records.Records
+	c.DeadLetters = func(group string) (*console.DeadLetters, error) { return s.deadLettersOf(group, 0) }
 	if len(s.listeners.kafka) > 0 {
 		c.Dial = s.dialKafkaAs
 	}

@@ -3,6 +3,7 @@ package acladmin
 import (
 	"context"
 	"slices"
+	"strings"
 
 	"github.com/cpnode/cpnode/access"
 	"github.com/cpnode/cpnode/api"
@@ -35,9 +36,18 @@ func AllowsOnCluster(acl ops.ACL, operations ...access.Operation) bool {
 		slices.Contains(operations, access.Operation(acl.Operation))
 }
 
-// NeededByBrokers reports whether an ACL gives a permission that a broker needs.
-func NeededByBrokers(acl ops.ACL) bool {
-	return AllowsOnCluster(acl, access.ClusterAction, access.Alter, access.All)
+// BrokersMayNeed reports whether an ACL gives a permission that a broker needs, unless the other ACLs give its principal all such
+// permissions.
+func BrokersMayNeed(acl ops.ACL, others []ops.ACL) bool {
+	if !AllowsOnCluster(acl, access.ClusterAction, access.Alter, access.All) {
+		return false
+	}
+	othersAllow := func(operation access.Operation) bool {
+		return slices.ContainsFunc(others, func(other ops.ACL) bool {
+			return other.Principal == acl.Principal && AllowsOnCluster(other, operation, access.All)
+		})
+	}
+	return !othersAllow(access.ClusterAction) || !othersAllow(access.Alter)
 }
 
 // MayHaveDisklessBrokers is also true if it cannot find out.
@@ -51,12 +61,21 @@ func MayHaveDisklessBrokers(ctx context.Context, plane Plane) bool {
 	})
 }
 
-// BrokerLoginWarnings precedes a deletion that takes a login or a permission from a user. It returns none if the ACLs cannot be read,
+// BrokerLoginWarnings precedes a deletion that takes a login or a permission from users. It returns none if the ACLs cannot be read,
 // because the deletion then fails for the same reason.
-func BrokerLoginWarnings(ctx context.Context, plane Plane, user string) []string {
-	principals, err := BrokerPrincipals(ctx, plane)
-	if err != nil || !principals[PrincipalOf(user)] || !MayHaveDisklessBrokers(ctx, plane) {
+func BrokerLoginWarnings(ctx context.Context, plane Plane, users ...string) (warnings []string) {
+	if len(users) == 0 {
 		return nil
 	}
-	return []string{"stateless brokers may authenticate as " + user + "; brokers that lose their credentials or permissions stop serving"}
+	principals, _ := BrokerPrincipals(ctx, plane)
+	for _, user := range users {
+		if principals[PrincipalOf(user)] {
+			warnings = append(warnings, "stateless brokers may authenticate as "+strings.TrimPrefix(user, "User:")+
+				"; brokers that lose their credentials or permissions stop serving")
+		}
+	}
+	if len(warnings) == 0 || !MayHaveDisklessBrokers(ctx, plane) {
+		return nil
+	}
+	return warnings
 }

@@ -68,10 +68,13 @@ func CheckPatterns(acls []ops.ACL, isNew func(ops.ACL) bool) (warnings []string,
 	for _, acl := range acls {
 		for _, doubtOf := range []func(ops.ACL) (string, bool){patternDoubt, groupDoubt} {
 			doubt, matchesNothing := doubtOf(acl)
+			if doubt == "" {
+				continue
+			}
 			if matchesNothing && acl.Permission == ops.Deny && isNew(acl) {
 				return warnings, fmt.Errorf("the denial for %s would have no effect: %s", acl.Principal, doubt)
 			}
-			if text := fmt.Sprintf("ACL of %s: %s", acl.Principal, doubt); doubt != "" && !warned[text] {
+			if text := fmt.Sprintf("ACL of %s: %s", acl.Principal, doubt); !warned[text] {
 				warned[text] = true
 				warnings = append(warnings, text)
 			}
@@ -88,8 +91,8 @@ var (
 	exactSubject = regexp.MustCompile(`^` + subjectPart + `([,+]` + subjectPart + `)*$`)
 )
 
-// UsersOf returns the principals of ACLs, except groups. Only the OAuth provider knows which groups exist.
-func UsersOf(acls []ops.ACL) (principals []string) {
+// usersOf returns the principals of ACLs, except groups. Only the OAuth provider knows which groups exist.
+func usersOf(acls []ops.ACL) (principals []string) {
 	for _, acl := range acls {
 		if !acl.NamesGroup() {
 			principals = append(principals, acl.Principal)
@@ -136,8 +139,8 @@ func UnknownUserWarnings(ctx context.Context, plane Plane, principals, known []s
 	return warnings, nil
 }
 
-// DeniedAdministratorWarnings takes new ACLs, and the roles that users are about to get.
-func DeniedAdministratorWarnings(ctx context.Context, plane Plane, acls []ops.ACL, newRoles map[string]string) (warnings []string) {
+// deniedAdministratorWarnings takes new ACLs, and the roles that users are about to get.
+func deniedAdministratorWarnings(ctx context.Context, plane Plane, acls []ops.ACL, newRoles map[string]string) (warnings []string) {
 	var denied []string
 	for _, acl := range acls {
 		if name := strings.TrimPrefix(acl.Principal, "User:"); acl.Permission == ops.Deny && !slices.Contains(denied, name) {

@@ -218,6 +218,8 @@ func (c *Client) metadata(ctx context.Context, create bool, names ...string) ([]
 	return response.Topics, nil
 }
 
+const noPartition = "topic %s has no partition %d: the last one is %d"
+
 // topic describes a topic that has all of the given partitions. need is the permission that the caller is about to use.
 func (c *Client) topic(ctx context.Context, name, need string, create bool, partitions ...int32) (*kmsg.MetadataResponseTopic, error) {
 	found, err := c.metadata(ctx, create, name)
@@ -238,7 +240,7 @@ func (c *Client) topic(ctx context.Context, name, need string, create bool, part
 	}
 	for _, p := range partitions {
 		if p < 0 || int(p) >= len(t.Partitions) {
-			return nil, fmt.Errorf("topic %s has no partition %d: the last one is %d", name, p, len(t.Partitions)-1)
+			return nil, fmt.Errorf(noPartition, name, p, len(t.Partitions)-1)
 		}
 	}
 	return t, nil

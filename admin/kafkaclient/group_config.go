@@ -28,6 +28,8 @@ type GroupSetting struct {
 	Name   string `json:"name"`
 	Value  string `json:"value"`
 	Source string `json:"source"`
+	// NoEffect explains why a key that is set has no effect on the group. GroupConfig leaves it empty.
+	NoEffect string `json:"no_effect,omitempty"`
 }
 
 // GroupConfig returns all keys of a group's config, sorted by name. The group need not exist.
@@ -93,102 +95,52 @@ func groupConfigError(id, permission string, code int16, message *string) error 
 	}
 }
 
-// GroupConfigChange is a planned change of a group's config.
-type GroupConfigChange struct {
-	Group   string `json:"group_id"`
-	Applied bool   `json:"applied"`
-	// Keys omits the keys that already have the requested state.
-	Keys     []KeyChange `json:"changes"`
-	Warnings []string    `json:"-"`
-	// Loss describes the records that the change makes the group drop, or is empty.
-	Loss string `json:"-"`
-}
-
-// KeyChange is the change of one key.
-type KeyChange struct {
-	Name     string  `json:"name"`
-	Value    string  `json:"value"`     // the effective value before the change
-	NewValue *string `json:"new_value"` // nil if the key returns to its default
-}
-
-// PlanGroupConfig has a broker validate a change, and changes nothing. The values of set may have units.
-func (c *Client) PlanGroupConfig(ctx context.Context, id string, set map[string]string, unset []string) (*GroupConfigChange, error) {
-	set = groupconfig.ParseConfig(set)
-	unset = slices.Compact(slices.Sorted(slices.Values(unset)))
-	settings, err := c.GroupConfig(ctx, id)
-	if errors.As(err, new(*DeniedError)) {
-		return nil, GroupDenial("alter_configs", id) // which implies describe_configs
+// OwnConfig returns the keys that the group itself sets.
+func OwnConfig(settings []GroupSetting) map[string]string {
+	config := map[string]string{}
+	for _, setting := range settings {
+		if setting.Source == SourceGroup {
+			config[setting.Name] = setting.Value
+		}
 	}
+	return config
+}
+
+// GroupType returns the type of a group, which is empty if the group does not exist.
+func (c *Client) GroupType(ctx context.Context, id string) (groupconfig.GroupType, error) {
+	var found []*Group
+	err := c.retry(ctx, []string{id}, func() (err error) {
+		found, err = c.describe(ctx, []string{id})
+		return err
+	})
+	if err != nil || len(found) == 0 {
+		return "", denied(err, "describe", "of the group", id)
+	}
+	return groupconfig.GroupType(found[0].Type), nil
+}
+
+// TopicConfig returns the config of a topic, or an error that wraps ErrNoTopic.
+func (c *Client) TopicConfig(ctx context.Context, name string) (map[string]string, error) {
+	t, err := c.topicAcrossFailover(ctx, name, "describe_configs", false)
 	if err != nil {
 		return nil, err
 	}
-	current := map[string]GroupSetting{}
-	for _, setting := range settings {
-		current[setting.Name] = setting
+	config := c.configOf(ctx, t)
+	if len(config) == 0 {
+		return nil, denied(kerr.TopicAuthorizationFailed, "describe_configs", name, "")
 	}
-	plan := &GroupConfigChange{Group: id, Keys: []KeyChange{}}
-	for _, key := range slices.Sorted(maps.Keys(set)) {
-		if now := current[key]; now.Source != SourceGroup || now.Value != set[key] {
-			plan.Keys = append(plan.Keys, KeyChange{key, now.Value, new(set[key])})
-		}
-	}
-	for _, key := range unset {
-		if now := current[key]; now.Source == SourceGroup {
-			plan.Keys = append(plan.Keys, KeyChange{key, now.Value, nil})
-		}
-	}
-	if err := c.alterGroupConfig(ctx, plan, true); err != nil {
-		return nil, err
-	}
-	c.checkDeadLetterChange(ctx, plan)
-	return plan, nil
+	return config, nil
 }
 
-// checkDeadLetterChange sets the plan's Loss or Warnings if the plan changes the dead-letter topic.
-func (c *Client) checkDeadLetterChange(ctx context.Context, plan *GroupConfigChange) {
-	i := slices.IndexFunc(plan.Keys, func(k KeyChange) bool { return k.Name == groupconfig.DeadLetterTopic.Name })
-	if i < 0 {
-		return
+// AlterGroupConfig sets and unsets keys of a group's config. Other keys keep their values.
+func (c *Client) AlterGroupConfig(ctx context.Context, id string, set map[string]string, unset []string, validateOnly bool) error {
+	resource := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: id}
+	for _, name := range slices.Sorted(maps.Keys(set)) {
+		resource.Configs = append(resource.Configs, kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: name, Value: new(set[name])})
 	}
-	name := *cmp.Or(plan.Keys[i].NewValue, new(""))
-	if name == "" {
-		if plan.Keys[i].Value != "" {
-			plan.Loss = groupconfig.DeadLetterLoss(plan.Group)
-		}
-		return
-	}
-	var config topicConfig
-	t, err := c.topicAcrossFailover(ctx, name, "describe_configs", false)
-	if err == nil {
-		config = c.configOf(ctx, t)
-	}
-	isMissing := errors.Is(err, ErrNoTopic)
-	if !isMissing && len(config) == 0 {
-		plan.Warnings = append(plan.Warnings,
-			fmt.Sprintf("the dead-letter topic %s was not checked, which requires the permission describe_configs on it", name))
-	} else if problem := groupconfig.DeadLetterTopicProblem(name, !isMissing, config); problem != "" {
-		plan.Warnings = append(plan.Warnings, groupconfig.WaitWarning(problem))
-	}
-}
-
-// ApplyGroupConfig makes a planned change. Other keys keep their values.
-func (c *Client) ApplyGroupConfig(ctx context.Context, plan *GroupConfigChange) error {
-	err := c.alterGroupConfig(ctx, plan, false)
-	plan.Applied = err == nil
-	return err
-}
-
-func (c *Client) alterGroupConfig(ctx context.Context, plan *GroupConfigChange, validateOnly bool) error {
-	if len(plan.Keys) == 0 {
-		return nil
-	}
-	resource := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: plan.Group}
-	for _, key := range plan.Keys {
-		change := kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: key.Name, Value: key.NewValue}
-		if key.NewValue == nil {
-			change.Op = kmsg.IncrementalAlterConfigOpDelete
-		}
-		resource.Configs = append(resource.Configs, change)
+	for _, name := range unset {
+		resource.Configs = append(resource.Configs,
+			kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: name, Op: kmsg.IncrementalAlterConfigOpDelete})
 	}
 	request := kmsg.NewPtrIncrementalAlterConfigsRequest()
 	request.Resources = append(request.Resources, resource)
@@ -198,6 +150,6 @@ func (c *Client) alterGroupConfig(ctx context.Context, plan *GroupConfigChange, 
 		if err != nil || len(response.Resources) != 1 {
 			return cmp.Or(err, errors.New("the broker's response omits the group"))
 		}
-		return groupConfigError(plan.Group, "alter_configs", response.Resources[0].ErrorCode, response.Resources[0].ErrorMessage)
+		return groupConfigError(id, "alter_configs", response.Resources[0].ErrorCode, response.Resources[0].ErrorMessage)
 	})
 }

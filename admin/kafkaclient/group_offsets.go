@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/cpnode/cpnode/admin/review"
 	"github.com/cpnode/cpnode/internal/base/safetext"
 	"github.com/cpnode/cpnode/internal/base/words"
 )
@@ -48,15 +49,15 @@ func (c *Client) selectOffsets(ctx context.Context, g *Group, topics map[string]
 type CopyOptions struct {
 	Source, Target string
 	Topics         map[string][]int32 // as in ResetOptions
-	// Share makes a target that does not exist a share group, or a consumer group. If it is nil, the source's type decides.
+	// Share makes a target that does not exist a share group, or a consumer group. If it is nil, the target's config decides, or
+	// else the source's type.
 	Share *bool
 	// Trashed has the names of the topics in the trash, which the Kafka protocol cannot list.
 	Trashed []string
-	Warn    func(string)
 }
 
 // warnOfTrashedOffsets reports the topics in the trash whose offsets a copy omits.
-func (c *Client) warnOfTrashedOffsets(ctx context.Context, source *Group, o CopyOptions) error {
+func (c *Client) warnOfTrashedOffsets(ctx context.Context, plan *Reset, source *Group, o CopyOptions) error {
 	omitted := o.Trashed // no request reveals whether a share group has offsets in such a topic
 	if len(omitted) > 0 && source.Type != ShareType {
 		err := c.retry(ctx, []string{source.ID}, func() (err error) {
@@ -68,8 +69,8 @@ func (c *Client) warnOfTrashedOffsets(ctx context.Context, source *Group, o Copy
 		}
 	}
 	if len(omitted) > 0 {
-		o.Warn(fmt.Sprintf("offsets in topics that are in the trash are not copied (%s); after `cpnode topic undelete`, copy them "+
-			"with --topic before group %s starts", strings.Join(omitted, ", "), safetext.Name(o.Target)))
+		plan.Warnf(review.OffsetsInTrash, "offsets in topics that are in the trash are not copied (%s), and group %s needs them "+
+			"before it starts", strings.Join(omitted, ", "), safetext.Name(o.Target))
 	}
 	return nil
 }
@@ -101,35 +102,42 @@ func (c *Client) PlanCopy(ctx context.Context, o CopyOptions) (*Reset, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := c.warnOfTrashedOffsets(ctx, source, o); err != nil {
+	plan := &Reset{Group: o.Target}
+	if err := c.warnOfTrashedOffsets(ctx, plan, source, o); err != nil {
 		return nil, err
 	}
 	offsets, err := c.selectOffsets(ctx, source, o.Topics)
+	if err != nil && len(plan.Warnings) > 0 { // the offsets in the trash may be all that the source has
+		return nil, fmt.Errorf("%w: %w", err, plan.Warnings[0])
+	}
 	if err != nil {
 		return nil, err
 	}
-	plan := &Reset{Group: o.Target}
 	target, err := c.groupFor(ctx, "read", o.Target)
 	switch {
 	case errors.Is(err, ErrNoGroup):
 		target = &Group{}
 		plan.NewGroup = true
-		plan.share = *cmp.Or(o.Share, new(source.Type == ShareType))
+		if err := c.chooseType(ctx, plan, o.Share, source.Type == ShareType); err != nil {
+			return nil, err
+		}
 	case err != nil:
 		return nil, err
 	case o.Share != nil && *o.Share != (target.Type == ShareType):
 		return nil, fmt.Errorf("group %s exists with the type %s, which cannot be changed", safetext.Name(o.Target), target.Type)
 	default:
-		plan.share = target.Type == ShareType
+		plan.Share = target.Type == ShareType
 	}
 	if err := target.Inactive(); err != nil {
 		return nil, err
 	}
 	if len(source.Members) > 0 {
-		o.Warn(fmt.Sprintf("group %s has members, so its offsets may advance after they are copied", safetext.Name(o.Source)))
+		plan.Warnf(review.OffsetInDoubt,
+			"group %s has members, so its offsets may advance after they are copied", safetext.Name(o.Source))
 	}
 	if source.Type == ShareType {
-		o.Warn("only the start offsets of a share group are copied, so finished records above them are delivered again")
+		plan.Warn(review.OffsetInDoubt,
+			"only the start offsets of a share group are copied, so finished records above them are delivered again")
 	}
 	committed := map[topicPartition]int64{}
 	for _, p := range target.Partitions {
@@ -146,7 +154,7 @@ func (c *Client) PlanCopy(ctx context.Context, o CopyOptions) (*Reset, error) {
 		// A share group that starts beyond the end would skip the next records without an error.
 		copied := min(p.Offset, p.EndOffset)
 		if copied != p.Offset {
-			o.Warn(fmt.Sprintf("offset %d is beyond the end of %s-%d, so %d is used", p.Offset, p.Topic, p.Partition, copied))
+			plan.Warnf(review.OffsetInDoubt, "offset %d is beyond the end of %s-%d, so %d is used", p.Offset, p.Topic, p.Partition, copied)
 		}
 		plan.Partitions = append(plan.Partitions, OffsetChange{
 			Topic: p.Topic, Partition: p.Partition, Offset: offset, NewOffset: copied, LagRecords: p.EndOffset - copied,
@@ -168,7 +176,9 @@ type OffsetDeletion struct {
 	Applied    bool            `json:"applied"`
 	Partitions []DeletedOffset `json:"partitions"`
 
-	share           bool
+	review.Review `json:"-"`
+	Share         bool `json:"-"`
+
 	groupOperations []kadm.ACLOperation
 }
 
@@ -194,12 +204,12 @@ func (c *Client) PlanOffsetDeletion(ctx context.Context, id string, topics map[s
 	if err != nil {
 		return nil, err
 	}
-	plan := &OffsetDeletion{Group: id, share: g.Type == ShareType, groupOperations: g.operations}
+	plan := &OffsetDeletion{Group: id, Share: g.Type == ShareType, groupOperations: g.operations}
 	for _, topic := range slices.Sorted(maps.Keys(topics)) {
 		switch {
-		case plan.share && len(topics[topic]) > 0:
+		case plan.Share && len(topics[topic]) > 0:
 			return nil, fmt.Errorf("a share group's offsets are deleted for a whole topic: specify %s without partitions", topic)
-		case plan.share && len(g.Members) > 0:
+		case plan.Share && len(g.Members) > 0:
 			return nil, g.Inactive()
 		case slices.ContainsFunc(g.Members, func(m Member) bool { return len(m.Assignment[topic]) > 0 }):
 			return nil, errSubscribed(id, topic)
@@ -283,7 +293,7 @@ func (c *Client) ApplyOffsetDeletion(ctx context.Context, plan *OffsetDeletion) 
 
 // deleteOffsets returns an error for the whole request, or else the first error of each topic.
 func (c *Client) deleteOffsets(ctx context.Context, plan *OffsetDeletion, partitions kadm.TopicsSet) (map[string]error, error) {
-	if plan.share {
+	if plan.Share {
 		return c.admin.DeleteShareGroupOffsets(ctx, plan.Group, partitions.Topics()...)
 	}
 	responses, err := c.admin.DeleteOffsets(ctx, plan.Group, partitions)

@@ -14,7 +14,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/cpnode/cpnode/internal/base/safetext"
-	"github.com/cpnode/cpnode/internal/base/words"
 )
 
 // Unknown is an offset or a lag that cannot be told.
@@ -406,24 +405,18 @@ func errActive(group string) error {
 	return fmt.Errorf("group %s was not changed: stop its consumers first, it has members", safetext.Name(group))
 }
 
-// DeleteQuestion precedes the deletion of groups.
-func DeleteQuestion(ids ...string) string {
-	return fmt.Sprintf("Delete %s (%s) with all committed offsets? This cannot be undone.",
-		words.Counted(len(ids), "group"), strings.Join(ids, ", "))
-}
-
-// CheckDeletable returns an error if a group is missing or has members. It leaves that to the brokers if the user may not describe the
-// group's topics, which an empty streams group still has.
-func (c *Client) CheckDeletable(ctx context.Context, id string) error {
+// DeletableGroup returns an error if a group is missing or has members. It leaves that to the brokers, and returns only the group's id, if
+// the user may not describe the group's topics, which an empty streams group still has.
+func (c *Client) DeletableGroup(ctx context.Context, id string) (*Group, error) {
 	found, err := c.groups(ctx, id)
 	if errors.Is(err, kerr.TopicAuthorizationFailed) {
-		return nil
+		return &Group{ID: id}, nil
 	}
 	g, err := onlyGroup("delete", id, found, err)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	return g.Inactive()
+	return g, g.Inactive()
 }
 
 // DeleteGroup deletes a group without members, and its offsets.

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/cpnode/cpnode/admin/review"
 	"github.com/cpnode/cpnode/internal/kafka/topicname"
 )
 
@@ -226,7 +227,7 @@ func (p *producer) result() (*Produced, error) {
 	case errors.Is(p.failure, kerr.TopicAuthorizationFailed) && p.Topic == topicname.Schemas:
 		err = fmt.Errorf("%w, and with a schema registry also alter on the cluster", err)
 	case errors.Is(err, kerr.MessageTooLarge):
-		err = fmt.Errorf("%s: its batch exceeds max.message.bytes of topic %s; raise that, or try another --compression",
+		err = review.Noticef(review.BatchTooLarge, "%s: its batch exceeds max.message.bytes of topic %s",
 			kerr.MessageTooLarge.Message, p.Topic)
 	case errors.Is(err, kerr.InvalidRecord):
 		err = fmt.Errorf("%w (%s)", err, p.config.recordRules())

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/cpnode/cpnode/admin/review"
 	"github.com/cpnode/cpnode/internal/base/safetext"
 )
 
@@ -41,18 +42,19 @@ type ResendOptions struct {
 	To string
 	// ToPartition is nil for the record's own partition in its own topic, and for the partition of its key in another topic.
 	ToPartition *int32
-	// Original sends the record that a dead-letter record refers to. Only that record has the producer's headers.
-	Original bool
+	// Original requires the record that a dead-letter record refers to. Only that record has the producer's headers. Copy sends the
+	// dead-letter record itself. Without either, the original is sent if it is still available, and otherwise the copy.
+	Original, Copy bool
 }
 
 // Resend is a record that is about to be written again.
 type Resend struct {
 	From Location `json:"from"`
 	// To has the partition -1 if the key chooses it, and the offset -1, until the record is written.
-	To       Location    `json:"to"`
-	Applied  bool        `json:"applied"`
-	Record   *kgo.Record `json:"-"`
-	Warnings []string    `json:"-"`
+	To            Location    `json:"to"`
+	Applied       bool        `json:"applied"`
+	Record        *kgo.Record `json:"-"`
+	review.Review `json:"-"`
 }
 
 // Question precedes the write.
@@ -69,17 +71,16 @@ func (c *Client) PlanResend(ctx context.Context, o ResendOptions) (*Resend, erro
 	plan := &Resend{From: o.Location, Record: record}
 	origin, isDeadLetter := originOf(record)
 	switch {
+	case o.Original && o.Copy:
+		return nil, review.Noticef(review.Invalid, "choose either the original record or the copy")
 	case o.Original && !isDeadLetter:
 		return nil, fmt.Errorf("the record at %s is not a dead-letter record: its headers refer to no original record", o.Location)
-	case o.Original:
-		if err := c.useOriginal(ctx, plan, origin); err != nil {
-			return nil, err
-		}
 	case !isDeadLetter:
 		origin = o.Location
-	case len(record.Value) == 0:
-		plan.Warnings = append(plan.Warnings, "this dead-letter record has no value, so it may not be a copy; "+
-			"resend the original record instead, or consumers receive an empty record or a tombstone")
+	default:
+		if err := c.chooseSource(ctx, plan, origin, o); err != nil {
+			return nil, err
+		}
 	}
 	if err := c.warnOfTransaction(ctx, plan); err != nil {
 		return nil, err
@@ -103,8 +104,7 @@ func (c *Client) PlanResend(ctx context.Context, o ResendOptions) (*Resend, erro
 		c.warnOfPartitioner(ctx, plan, origin)
 	}
 	if c.configOf(ctx, target).hasPolicy("compact") {
-		plan.Warnings = append(plan.Warnings,
-			fmt.Sprintf("topic %s is compacted, so this record replaces any newer value of its key", plan.To.Topic))
+		plan.Warnf(review.ReplacesValue, "topic %s is compacted, so this record replaces any newer value of its key", plan.To.Topic)
 	}
 	return plan, nil
 }
@@ -120,9 +120,9 @@ func (c *Client) warnOfPartitioner(ctx context.Context, plan *Resend, origin Loc
 	}
 	hashed := kgo.StickyKeyPartitioner(nil).ForTopic(origin.Topic).Partition(plan.Record, len(source.Partitions))
 	if hashed != int(origin.Partition) {
-		plan.Warnings = append(plan.Warnings, fmt.Sprintf("the key is in partition %d of topic %s, but Java's murmur2 hash gives %d, "+
+		plan.Warnf(review.OtherPartitioner, "the key is in partition %d of topic %s, but Java's murmur2 hash gives %d, "+
 			"so its producer may use another partitioner, such as librdkafka's; murmur2 chooses the partition in topic %s, "+
-			"unless you specify the target partition", origin.Partition, safetext.Name(origin.Topic), hashed, plan.To.Topic))
+			"unless you specify the target partition", origin.Partition, safetext.Name(origin.Topic), hashed, plan.To.Topic)
 	}
 }
 
@@ -133,8 +133,8 @@ func (c *Client) warnOfTransaction(ctx context.Context, plan *Resend) error {
 	}
 	state, err := acrossFailover(ctx, func() (string, error) { return c.uncommittedState(ctx, plan.From) })
 	if state != "" {
-		plan.Warnings = append(plan.Warnings,
-			fmt.Sprintf("the record at %s belongs to %s, but read_committed consumers will receive the resent record", plan.From, state))
+		plan.Warnf(review.Uncommitted,
+			"the record at %s belongs to %s, but read_committed consumers will receive the resent record", plan.From, state)
 	}
 	return err
 }
@@ -169,6 +169,26 @@ func (c *Client) uncommittedState(ctx context.Context, at Location) (string, err
 	return "an aborted transaction", nil
 }
 
+// chooseSource selects the original of a plan's dead-letter record, or its copy. It falls back to the copy only if a retry would not
+// find the original either.
+func (c *Client) chooseSource(ctx context.Context, plan *Resend, origin Location, o ResendOptions) error {
+	if !o.Copy {
+		err := c.useOriginal(ctx, plan, origin)
+		isFinal := errors.Is(err, ErrNoTopic) || errors.As(err, new(*DeniedError)) ||
+			review.HasCode(err, review.OriginalUnavailable, review.OriginalDiffers, review.OriginalIsNewer)
+		if o.Original || !isFinal {
+			return err
+		}
+		plan.Warnf(review.OriginalUnavailable, "the dead-letter record is sent instead of the original, "+
+			"and may not have the producer's headers: %v", err)
+	}
+	if len(plan.Record.Value) == 0 {
+		plan.Warn(review.NoCopy,
+			"this dead-letter record has no value, so it may not be a copy: consumers receive an empty record or a tombstone")
+	}
+	return nil
+}
+
 // useOriginal replaces the dead-letter record of a plan with the record that it refers to.
 func (c *Client) useOriginal(ctx context.Context, plan *Resend, origin Location) error {
 	original, err := c.readRecord(ctx, origin)
@@ -190,20 +210,17 @@ func checkOriginal(deadLetter, found *kgo.Record, origin Location) error {
 	hasValue := len(deadLetter.Value) > 0
 	keyDiffers := hasKey && !bytes.Equal(deadLetter.Key, found.Key)
 	valueDiffers := hasValue && !bytes.Equal(deadLetter.Value, found.Value)
-	var reason, remedy string
+	const format = "the record at %s %s, so it is not the original: the topic was probably deleted and created again"
+	var mismatch review.Notice
 	switch {
 	case keyDiffers || valueDiffers:
-		reason = "differs from the dead-letter record's copy"
-		remedy = "Resend the copy instead (without --original)"
+		mismatch = review.Noticef(review.OriginalDiffers, format, origin, "differs from the dead-letter record's copy")
 	case !hasValue && found.Timestamp.After(deadLetter.Timestamp): // an equal value is better evidence than a producer's clock
-		reason = "is newer than the dead-letter record"
-		remedy = "If the old topic is in the trash, restore it with `cpnode topic undelete --name`, and resend from there with --to"
+		mismatch = review.Noticef(review.OriginalIsNewer, format, origin, "is newer than the dead-letter record")
 	default:
 		return nil
 	}
-	return fmt.Errorf("the record at %s %s, so it is not the original: the topic was probably deleted and created again. %s. "+
-		"To send that record anyway, run `cpnode topic resend %s --partition %d --offset %d`",
-		origin, reason, remedy, safetext.Name(origin.Topic), origin.Partition, origin.Offset)
+	return mismatch
 }
 
 // hasGeneratedKey reports whether a broker has generated the key of a dead-letter record, as it does for a compacted topic.
@@ -235,11 +252,14 @@ func originOf(r *kgo.Record) (origin Location, found bool) {
 
 // readRecord fetches the record at exactly one offset.
 func (c *Client) readRecord(ctx context.Context, at Location) (*kgo.Record, error) {
-	missing := fmt.Errorf("there is no record at %s: it was deleted, or was never written", at)
+	missing := review.Noticef(review.OriginalUnavailable, "there is no record at %s: it was deleted, or was never written", at)
 	return acrossFailover(ctx, func() (*kgo.Record, error) {
-		t, err := c.topic(ctx, at.Topic, "read", false, at.Partition)
+		t, err := c.topic(ctx, at.Topic, "read", false)
 		if err != nil {
 			return nil, err
+		}
+		if at.Partition < 0 || int(at.Partition) >= len(t.Partitions) {
+			return nil, review.Noticef(review.OriginalUnavailable, noPartition, at.Topic, at.Partition, len(t.Partitions)-1)
 		}
 		spans, err := c.spans(ctx, false, at.Topic)
 		if err != nil {
@@ -258,7 +278,7 @@ func (c *Client) readRecord(ctx context.Context, at Location) (*kgo.Record, erro
 			return nil, denied(err, "read", at.Topic, "")
 		case len(records) > 0 && records[0].Offset == at.Offset:
 			if records[0].Attrs.IsControl() {
-				return nil, fmt.Errorf("%s is a transaction marker, which cannot be resent", at)
+				return nil, review.Noticef(review.OriginalUnavailable, "%s is a transaction marker, which cannot be resent", at)
 			}
 			return records[0], nil
 		case next <= at.Offset:

@@ -1,6 +1,7 @@
 package kafkaclient
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,8 +13,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/cpnode/cpnode/admin/review"
 	"github.com/cpnode/cpnode/internal/base/safetext"
 	"github.com/cpnode/cpnode/internal/base/words"
+	"github.com/cpnode/cpnode/internal/kafka/groupconfig"
 )
 
 // ResetOptions say which offsets of a group move, and where to. Each stays within its partition.
@@ -22,8 +25,8 @@ type ResetOptions struct {
 	Topics  map[string][]int32 // without partitions: all of them; empty: the topics that the group has committed
 	To      Position
 	ShiftBy int64 // if not 0, it counts from the committed offsets, in place of To
-	Share   bool  // a group that does not exist becomes a share group
-	Warn    func(string)
+	// Share makes a group that does not exist a share group, or a consumer group. If it is nil, the group's config decides.
+	Share *bool
 }
 
 // Reset is a change of a group's offsets.
@@ -33,13 +36,17 @@ type Reset struct {
 	Applied    bool           `json:"applied"`
 	Partitions []OffsetChange `json:"partitions"`
 
-	share bool
+	review.Review `json:"-"`
+	Share         bool `json:"-"`
 }
 
 // Scope names what the reset changes, for a sentence.
 func (r *Reset) Scope() string {
 	scope := fmt.Sprintf("group %s in %s", r.Group, words.Counted(len(r.Partitions), "partition"))
-	if r.NewGroup {
+	switch {
+	case r.NewGroup && r.Share:
+		return "new share " + scope
+	case r.NewGroup:
 		return "new " + scope
 	}
 	return scope
@@ -73,8 +80,13 @@ func (c *Client) PlanReset(ctx context.Context, o ResetOptions) (*Reset, error) 
 	if err != nil {
 		return nil, err
 	}
-	plan.share = g.Type == ShareType || plan.NewGroup && o.Share
-	if o.Share && !plan.share {
+	plan.Share = g.Type == ShareType
+	if plan.NewGroup {
+		if err := c.chooseType(ctx, plan, o.Share, false); err != nil {
+			return nil, err
+		}
+	}
+	if o.Share != nil && *o.Share && !plan.Share {
 		return nil, fmt.Errorf("group %s is not a share group", safetext.Name(o.Group))
 	}
 	committed, topics := map[topicPartition]int64{}, map[string][]int32{}
@@ -88,20 +100,50 @@ func (c *Client) PlanReset(ctx context.Context, o ResetOptions) (*Reset, error) 
 		topics = o.Topics
 	}
 	for _, topic := range slices.Sorted(maps.Keys(topics)) {
-		changes, err := c.planTopic(ctx, o, topic, committed)
+		changes, err := c.planTopic(ctx, o, topic, committed, &plan.Review)
 		if err != nil {
 			return nil, err
 		}
 		plan.Partitions = append(plan.Partitions, changes...)
 	}
 	if len(plan.Partitions) == 0 {
-		return nil, fmt.Errorf("group %s has no committed offsets to move: use --topic with --to", safetext.Name(o.Group))
+		return nil, review.Noticef(review.NoOffsets, "group %s has no committed offsets to move", safetext.Name(o.Group))
 	}
 	return plan, nil
 }
 
+// chooseType decides whether a new group becomes a share group: as the user has chosen, or else as the keys of its config imply, or else
+// as byDefault says. The type of a group cannot change, and the wrong type locks out its consumers.
+func (c *Client) chooseType(ctx context.Context, plan *Reset, chosen *bool, byDefault bool) error {
+	name := safetext.Name(plan.Group)
+	plan.Share = *cmp.Or(chosen, &byDefault)
+	if chosen != nil && *chosen {
+		return nil
+	}
+	settings, err := c.GroupConfig(ctx, plan.Group)
+	isDenial := errors.As(err, new(*DeniedError))
+	if err != nil && !isDenial {
+		return err
+	}
+	types := groupconfig.TypesOf(OwnConfig(settings))
+	hasShareKeys := slices.Contains(types, groupconfig.Share)
+	switch {
+	case chosen != nil && hasShareKeys:
+		plan.Warnf(review.NoEffect, "the config of group %s has keys of share groups, but share consumers cannot join the new group", name)
+	case chosen != nil:
+	case isDenial && !plan.Share:
+		plan.Warnf(review.GroupTypeUnclear, "group %s becomes a consumer group, which share consumers cannot join; "+
+			"its config was not checked, which requires the permission describe_configs on it", name)
+	case hasShareKeys && len(types) > 1:
+		return review.Noticef(review.GroupTypeUnclear, "the config of the new group %s has keys for several types of groups", name)
+	case len(types) > 0:
+		plan.Share = hasShareKeys
+	}
+	return nil
+}
+
 func (c *Client) planTopic(
-	ctx context.Context, o ResetOptions, topic string, committed map[topicPartition]int64,
+	ctx context.Context, o ResetOptions, topic string, committed map[topicPartition]int64, doubts *review.Review,
 ) (changes []OffsetChange, err error) {
 	named := o.Topics[topic]
 	t, err := c.topicAcrossFailover(ctx, topic, "read", false, named...)
@@ -117,7 +159,7 @@ func (c *Client) planTopic(
 		return nil, err
 	}
 	if doubt := o.To.overshoot(topic, only(spans[topic], named), time.Now()); doubt != "" {
-		o.Warn(doubt)
+		doubts.Warn(review.OffsetInDoubt, doubt)
 	}
 	targets, err := c.resolve(ctx, topic, only(spans[topic], named), o.To, false)
 	if err != nil {
@@ -154,7 +196,7 @@ func (c *Client) ApplyReset(ctx context.Context, plan *Reset) error {
 	for _, p := range plan.Partitions {
 		offsets.Add(kadm.Offset{Topic: p.Topic, Partition: p.Partition, At: p.NewOffset, LeaderEpoch: -1, Metadata: p.metadata})
 	}
-	if plan.share {
+	if plan.Share {
 		return c.resetShareGroup(ctx, plan, offsets)
 	}
 	var answers kadm.OffsetResponses

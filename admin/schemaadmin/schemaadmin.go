@@ -1,5 +1,5 @@
-// Package schemaadmin has what the command line and the web UI share to register and use schemas: how people name a
-// version or a reference, and the check of compatibility.
+// Package schemaadmin plans the registration of a schema, reads how people name a version or a reference, and checks the subjects that
+// a topic's config needs. The command line and the web UI share it.
 package schemaadmin
 
 import (

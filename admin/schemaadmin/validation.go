@@ -61,7 +61,7 @@ func subjectExists(ctx context.Context, registry RegistryFor, subject string) (b
 	defer cancel()
 	versions, err := client.SubjectVersions(sr.WithParams(ctx, sr.ShowDeleted), subject)
 	switch response, ok := errors.AsType[*sr.ResponseError](err); {
-	case ok && response.ErrorCode == sr.ErrSubjectNotFound.Code:
+	case isSubjectNotFound(err):
 		return false, nil
 	case ok && response.StatusCode == http.StatusNotFound:
 		return false, errors.New("the node serves no schema registry")

@@ -6,11 +6,12 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/cpnode/cpnode/admin/review"
 	"github.com/cpnode/cpnode/internal/base/quantity"
-	"github.com/cpnode/cpnode/internal/base/spelling"
 	"github.com/cpnode/cpnode/internal/kafka/topicconfig"
 	"github.com/cpnode/cpnode/internal/kafka/topicname"
 	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/store"
 )
 
 // ParseConfig is a topic's configuration as people write it, with units too: retention.ms=7d.
@@ -22,33 +23,23 @@ func ParseConfig(written map[string]string) map[string]string {
 	return clean
 }
 
-// AlteredConfig is what keys are to be: a key that is unset is given its default.
-func AlteredConfig(set map[string]string, unset []string) (map[string]string, error) {
-	config, known := ParseConfig(set), ops.TopicConfigKeys()
-	if config == nil {
-		config = map[string]string{}
+// ValidateConfig rejects unknown keys and malformed values in a parsed config, and keys that cannot be unset.
+func ValidateConfig(set map[string]string, unset []string) error {
+	for _, name := range slices.Sorted(maps.Keys(set)) {
+		if rejection := ops.CheckTopicConfig(map[string]string{name: set[name]}); rejection != nil {
+			path := fmt.Sprintf("config[%q]", name) // of the request, which the user has not written
+			return review.Noticef(review.Invalid, "%.100s%s", name, strings.TrimPrefix(rejection.Message, path))
+		}
 	}
 	for _, name := range unset {
-		key, ok := known[name]
-		if !ok {
-			return nil, fmt.Errorf("--unset: %s is not a config key%s", name, spelling.Suggest(name, slices.Collect(maps.Keys(known))))
+		if topicconfig.Find(name) == nil {
+			return review.Noticef(review.Invalid, "%.100s is not a config key%s", name, topicconfig.Suggest(name))
 		}
-		if _, both := set[name]; both {
-			return nil, fmt.Errorf("--config, --unset: %s is in both", name)
-		}
-		config[name] = key.Default
-	}
-	return config, nil
-}
-
-// RestoreDefaults gives the unset keys of an AlteredConfig the defaults that the topic was created with. The topic gets a
-// longer retention than that if the nodes' default has grown since.
-func RestoreDefaults(t *ops.TopicInfo, config map[string]string, unset []string) {
-	for _, key := range unset {
-		if value, inherits := t.Defaults[key]; inherits {
-			config[key] = value
+		if _, isSet := set[name]; isSet {
+			return review.Noticef(review.Invalid, "%s is both set and unset", name)
 		}
 	}
+	return nil
 }
 
 // Setting is a key's value, or its default.
@@ -59,19 +50,19 @@ func Setting(config map[string]string, name string) string {
 	return config[name]
 }
 
-// CheckSchemasTopic rejects a change that would make the schema registry read-only, and let retention delete its schemas.
-func CheckSchemasTopic(have *ops.TopicInfo, change ops.CreateTopic) error {
-	_, setsPolicy := change.Config[topicconfig.CleanupPolicy.Name]
-	addsRetention := setsPolicy && ops.HasCleanupPolicy(change.Config, "delete") && !ops.HasCleanupPolicy(have.Config, "delete")
+// checkSchemasTopic rejects a change that would make the schema registry read-only, and let retention delete its schemas.
+func checkSchemasTopic(have *ops.TopicInfo, changed map[string]string) error {
+	_, setsPolicy := changed[topicconfig.CleanupPolicy.Name]
+	addsRetention := setsPolicy && ops.HasCleanupPolicy(changed, "delete") && !ops.HasCleanupPolicy(have.Config, "delete")
 	if have.TopicName == topicname.Schemas && addsRetention {
-		return fmt.Errorf("cleanup.policy: must stay compact: %s holds the schemas of the registry, and retention would delete them",
-			topicname.Schemas)
+		return review.Noticef(review.HoldsSchemas,
+			"cleanup.policy: must stay compact: %s holds the schemas of the registry, and retention would delete them", topicname.Schemas)
 	}
 	return nil
 }
 
-// inert says why a config of a diskless topic has no effect; empty if it has one, or asks for what happens anyway.
-func inert(key, value string) string {
+// NoEffect says why a config of a diskless topic has no effect; empty if it has one, or asks for what happens anyway.
+func NoEffect(key, value string) string {
 	declared := topicconfig.Find(key)
 	switch {
 	case declared != nil && declared.Effective, key == "diskless.enable" && value == "true":
@@ -90,15 +81,22 @@ func inert(key, value string) string {
 
 // InertKeys are the keys of a config that have no effect on a diskless topic, sorted.
 func InertKeys(config map[string]string) []string {
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(config)), func(key string) bool { return inert(key, config[key]) == "" })
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(config)), func(key string) bool { return NoEffect(key, config[key]) == "" })
 }
 
-// InertWarnings name the keys of a config, other than the unset ones, that have no effect.
-func InertWarnings(config map[string]string, unset ...string) (warnings []string) {
-	for _, key := range InertKeys(config) {
-		if !slices.Contains(unset, key) {
-			warnings = append(warnings, fmt.Sprintf("%s=%s has no effect: %s", key, config[key], inert(key, config[key])))
-		}
+// MayBeMarked reports whether a topic has the policy compact without the mark for compaction, and cpnode may rewrite its records.
+func MayBeMarked(t *ops.TopicInfo) bool {
+	return t.CompactedSince == 0 && t.DeletedAt < 0 && ops.HasCleanupPolicy(t.Config, "compact") &&
+		!topicconfig.RemoteStorageEnable.Of(t.Config) && t.Origin != store.OriginClassic.String()
+}
+
+// WhyNotCompacted completes "the topic is" for a topic with the policy compact. It is empty if the topic is compacted.
+func WhyNotCompacted(t *ops.TopicInfo) string {
+	switch {
+	case MayBeMarked(t):
+		return fmt.Sprintf("not marked for compaction, so it keeps every record; `cpnode topic compact %s` marks it", t.TopicName)
+	case t.CompactedSince == 0 || topicconfig.RemoteStorageEnable.Of(t.Config):
+		return "not compacted: it has remote.storage.enable, or partitions of other brokers"
 	}
-	return warnings
+	return ""
 }

@@ -3,94 +3,47 @@ package topicadmin
 import (
 	"context"
 	"fmt"
-	"maps"
 	"math"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
+	"github.com/cpnode/cpnode/admin/review"
 	"github.com/cpnode/cpnode/internal/base/words"
 	"github.com/cpnode/cpnode/internal/kafka/topicconfig"
 	"github.com/cpnode/cpnode/internal/kafka/topicname"
 	"github.com/cpnode/cpnode/ops"
 )
 
-// RetentionLoss says about how many records retention deletes after a change of config. It returns 0 and no sentence if
-// the change deletes no more than the present config does.
-func RetentionLoss(
-	ctx context.Context, plane Plane, t *ops.DescribeTopicResponse, config map[string]string,
-) (records int64, sentence string, _ error) {
-	before, err := beyondRetention(ctx, plane, t, nil)
+// reviewRecords adds what a change of an existing topic means for its records. It reads the logs only if that could be anything.
+func (p *Planner) reviewRecords(ctx context.Context, c *Change) error {
+	shortens := slices.ContainsFunc(c.Keys, KeyChange.KeepsLess)
+	movesKeys := c.Grows() && ops.HasCleanupPolicy(c.Before.Config, "compact")
+	if !shortens && !movesKeys {
+		return nil
+	}
+	t, err := p.Plane.DescribeTopic(ctx, &ops.DescribeTopicRequest{TopicID: c.Before.TopicID})
 	if err != nil {
-		return 0, "", err
+		return err
 	}
-	after, err := beyondRetention(ctx, plane, t, config)
-	if err != nil || after <= before {
-		return 0, "", err
+	isLive := t.Error == ops.None && t.DeletedAt < 0 // the logs of a topic that is about to be restored report no size
+	if movesKeys && (ByteSize(t) > 0 || !isLive) {
+		c.Warnf(review.KeysMove, "topic %s is compacted, and keys move to other partitions: a later record or tombstone "+
+			"does not replace the record that its key has now", c.Topic.TopicName)
 	}
-	const format = "With this change, retention permanently deletes about %s of topic %s."
-	return after, fmt.Sprintf(format, words.Counted(after, "record"), t.TopicName), nil
+	if shortens && isLive {
+		if err := p.reviewRetention(ctx, c, t); err != nil {
+			return err
+		}
+	}
+	c.AddLoss(review.TableLoss, tableLoss(t, c.changedConfig()))
+	c.AddLoss(review.CompactionLoss, compactionLoss(t, c.changedConfig()))
+	return nil
 }
 
-// beyondRetention is about how many records a topic has that retention deletes, if config changes that of the topic.
-func beyondRetention(
-	ctx context.Context, plane Plane, t *ops.DescribeTopicResponse, config map[string]string,
-) (records int64, err error) {
-	rule := map[string]string{}
-	maps.Copy(rule, t.Config)
-	maps.Copy(rule, config)
-	if !topicconfig.HasCleanupPolicy(rule, topicconfig.PolicyDelete) {
-		return 0, nil
-	}
-	kept, err := firstKept(ctx, plane, t, topicconfig.RetentionMs.Of(rule))
-	if err != nil {
-		return 0, err
-	}
-	bytes := topicconfig.RetentionBytes.Of(rule)
-	for i, l := range t.Logs {
-		held := l.HighWatermark - l.DisklessStartOffset - l.GapOffsets
-		old := min(kept[i], l.HighWatermark) - l.DisklessStartOffset
-		if old >= l.GapOffsets { // the offset gaps are probably among the old offsets
-			old -= l.GapOffsets
-		}
-		if bytes >= 0 && l.ByteSize > bytes { // as if all records had the same size
-			old = max(old, int64(float64(held)*float64(l.ByteSize-bytes)/float64(l.ByteSize)))
-		}
-		records += max(old, 0)
-	}
-	return records, nil
-}
-
-// firstKept is the offset of each log from which on records are younger than retention.ms.
-func firstKept(ctx context.Context, plane Plane, t *ops.DescribeTopicResponse, retentionMs int64) ([]int64, error) {
-	kept := make([]int64, len(t.Logs))
-	if retentionMs < 0 {
-		return kept, nil
-	}
-	since := max(time.Now().UnixMilli()-retentionMs, 0)
-	for first := 0; first < len(t.Logs); first += PageRows {
-		some := t.Logs[first:min(first+PageRows, len(t.Logs))]
-		r := &ops.ListOffsetsRequest{}
-		for _, l := range some {
-			r.Requests = append(r.Requests, ops.ListOffset{TopicID: t.TopicID, Partition: l.Partition, Timestamp: since})
-		}
-		answer, err := plane.ListOffsets(ctx, r)
-		if err != nil {
-			return nil, err
-		}
-		for i, a := range answer.Responses {
-			kept[first+i] = a.Offset
-			if a.Offset < 0 { // none is as young
-				kept[first+i] = some[i].HighWatermark
-			}
-		}
-	}
-	return kept, nil
-}
-
-// CompactionLoss says what more compaction deletes with a change of config; it is empty if nothing.
-func CompactionLoss(t *ops.DescribeTopicResponse, config map[string]string) string {
+// compactionLoss says what more compaction deletes with a change of config; it is empty if nothing.
+func compactionLoss(t *ops.DescribeTopicResponse, config map[string]string) string {
 	if ByteSize(t) == 0 {
 		return ""
 	}
@@ -106,7 +59,7 @@ func CompactionLoss(t *ops.DescribeTopicResponse, config map[string]string) stri
 		{"delete.retention.ms", "tombstones"},
 	} {
 		from := Setting(t.Config, k.key)
-		if to, changes := config[k.key]; changes && KeepsLess(k.key, from, to) {
+		if to, changes := config[k.key]; changes && keepsLess(k.key, from, to) {
 			effects = append(effects, fmt.Sprintf("With %s lowered from %s to %s, compaction permanently deletes %s of topic %s sooner.",
 				k.key, from, to, k.deletes, t.TopicName))
 		}
@@ -114,11 +67,11 @@ func CompactionLoss(t *ops.DescribeTopicResponse, config map[string]string) stri
 	return strings.Join(effects, " ")
 }
 
-// TableLoss says which rows a topic's table drops with a change of config; it is empty if no more than before.
-func TableLoss(t *ops.DescribeTopicResponse, config map[string]string) string {
+// tableLoss says which rows a topic's table drops with a change of config; it is empty if no more than before.
+func tableLoss(t *ops.DescribeTopicResponse, config map[string]string) string {
 	key := topicconfig.TableRetentionMs
 	to, changes := config[key.Name]
-	if !changes || !KeepsLess(key.Name, key.Text(t.Config), to) {
+	if !changes || !keepsLess(key.Name, key.Text(t.Config), to) {
 		return ""
 	}
 	oldest := time.UnixMilli(max(time.Now().UnixMilli()-key.Of(config), 0)).UTC().Format(time.DateOnly)
@@ -140,8 +93,8 @@ func ByteSize(t *ops.DescribeTopicResponse) (bytes int64) {
 	return bytes
 }
 
-// KeepsLess judges the rule and not today's records: a file is applied unattended, and to several clusters.
-func KeepsLess(key, from, to string) bool {
+// keepsLess judges the rule and not today's records: a file is applied unattended, and to several clusters.
+func keepsLess(key, from, to string) bool {
 	switch key {
 	case "cleanup.policy":
 		return slices.ContainsFunc(strings.Split(to, ","), func(policy string) bool { return !strings.Contains(from, policy) })
@@ -157,23 +110,6 @@ func retentionLimit(value string) int64 {
 		return math.MaxInt64
 	}
 	return n
-}
-
-// GrowthWarnings precede a request for a total of partitions. A topic that does not grow, or is empty, moves no key.
-func GrowthWarnings(t *ops.DescribeTopicResponse, partitions int32) []string {
-	if int(partitions) <= len(t.Logs) || ByteSize(t) == 0 {
-		return nil
-	}
-	return MovedKeysWarnings(&t.TopicInfo)
-}
-
-// MovedKeysWarnings precede the addition of partitions.
-func MovedKeysWarnings(t *ops.TopicInfo) []string {
-	if !ops.HasCleanupPolicy(t.Config, "compact") {
-		return nil
-	}
-	return []string{"topic " + t.TopicName + " is compacted, and keys move to other partitions: a later record or tombstone " +
-		"does not replace the record that its key has now"}
 }
 
 // SchemasWarnings precede a deletion of a topic's records.

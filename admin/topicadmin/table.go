@@ -30,16 +30,19 @@ func findTable(ctx context.Context, plane Plane, r *ops.DescribeTableRequest) (*
 	return t, nil
 }
 
-// TableNameWarnings says if a config that enables a topic's table leaves it with a suffix, because another table has the name, or
+// tableNameWarnings says if a config that enables a topic's table leaves it with a suffix, because another table has the name, or
 // renames the table of a deleted topic. It may be called before or after the change. Only afterwards does it notice another
 // table that the user may not describe.
-func TableNameWarnings(ctx context.Context, plane Plane, topic string, config map[string]string) []string {
+func tableNameWarnings(ctx context.Context, plane UserPlane, topic string, config map[string]string) []string {
 	if !topicconfig.TableEnable.Of(config) {
 		return nil
 	}
 	plain := ops.PlainTableName(topic)
 	own, _ := findTable(ctx, plane, &ops.DescribeTableRequest{TopicName: topic})
 	if own != nil && !tableSuffix.MatchString(strings.TrimPrefix(own.Name, plain)) {
+		return nil
+	}
+	if own == nil && !mayDescribeTable(ctx, plane, plain) {
 		return nil
 	}
 	other, err := findTable(ctx, plane, &ops.DescribeTableRequest{Name: plain})
@@ -63,9 +66,18 @@ func TableNameWarnings(ctx context.Context, plane Plane, topic string, config ma
 		"`cpnode table rename kafka.%[2]s %.196[2]s_old` and then `cpnode table rename kafka.%[3]s %[2]s`", topic, plain, name)}
 }
 
-// TableErasureWarnings says if a config enables a table in a cluster that bounds how long deleted records stay. A user who may not
+// mayDescribeTable reports whether a request for a table's name would be permitted, so that a permitted change causes no denial.
+func mayDescribeTable(ctx context.Context, plane UserPlane, name string) bool {
+	if viewer, err := plane.Viewer(ctx, &console.ViewerRequest{}); err != nil || viewer.SeesAllTopics {
+		return true
+	}
+	listed, err := plane.ListTables(ctx, &ops.ListTablesRequest{}, api.Visible())
+	return err != nil || slices.ContainsFunc(listed.Tables, func(t ops.TableInfo) bool { return t.Name == name })
+}
+
+// tableErasureWarnings says if a config enables a table in a cluster that bounds how long deleted records stay. A user who may not
 // describe the cluster gets no warning, so the leader logs one too.
-func TableErasureWarnings(ctx context.Context, plane UserPlane, topic string, config map[string]string) []string {
+func tableErasureWarnings(ctx context.Context, plane UserPlane, topic string, config map[string]string) []string {
 	if !topicconfig.TableEnable.Of(config) {
 		return nil
 	}
@@ -80,9 +92,9 @@ func TableErasureWarnings(ctx context.Context, plane UserPlane, topic string, co
 		"until `cpnode table erase` removes them", topic)}
 }
 
-// TableChangeWarnings precede a change of an existing topic's config. They say if a new upsert table would lack the keys of deleted
+// tableChangeWarnings precede a change of an existing topic's config. They say if a new upsert table would lack the keys of deleted
 // records, and if a declared type does not apply to an existing table at once.
-func TableChangeWarnings(ctx context.Context, plane Plane, topic *ops.TopicInfo, change map[string]string) []string {
+func tableChangeWarnings(ctx context.Context, plane Plane, topic *ops.TopicInfo, change map[string]string) []string {
 	config := map[string]string{}
 	maps.Copy(config, topic.Config)
 	maps.Copy(config, change)
@@ -134,9 +146,9 @@ func freeTableName(ctx context.Context, plane Plane, plain string) string {
 	return plain + "_N"
 }
 
-// TableStaysWarnings say what the deletion of a topic means for its table. outlook is the result of DeletionOutlook. They also return the
-// table's id, which is zero without one.
-func TableStaysWarnings(ctx context.Context, plane Plane, topic *ops.TopicInfo, outlook string) (warnings []string, _ store.TableID) {
+// tableStaysWarnings say what the deletion of a topic means for its table. They also return the table's id,
+// which is zero without one.
+func tableStaysWarnings(ctx context.Context, plane Plane, topic *ops.TopicInfo, permanent bool) (warnings []string, _ store.TableID) {
 	t := tableOfTopic(ctx, plane, topic)
 	if t == nil {
 		return nil, store.TableID{}
@@ -151,7 +163,7 @@ func TableStaysWarnings(ctx context.Context, plane Plane, topic *ops.TopicInfo, 
 		pending += p.PendingOffsets()
 	}
 	// From feature level 13, an active table reads from the trash.
-	finishes := t.State == ops.TableActive && t.HasLevel13 && !strings.HasSuffix(outlook, Final)
+	finishes := t.State == ops.TableActive && t.HasLevel13 && !permanent
 	if pending > 0 && !finishes { // a transaction's marker has an offset, but gives no row
 		warnings = append(warnings, fmt.Sprintf("this deletion drops up to %s: the table has not converted the topic's last records, "+
 			"and will not get them", words.Counted(pending, "row")))

@@ -12,7 +12,7 @@ func TestOnlyAShorterRetentionOfATableIsALoss(t *testing.T) {
 	const key = "table.retention.ms"
 	loss := func(from, to string) string {
 		topic := &ops.DescribeTopicResponse{Config: map[string]string{key: from}}
-		return TableLoss(topic, map[string]string{key: to})
+		return tableLoss(topic, map[string]string{key: to})
 	}
 	require.Contains(t, loss("-1", "7"), "permanently drops its rows from before ")
 	require.NotEmpty(t, loss("8", "7"))

@@ -1,14 +1,14 @@
-// Package topicadmin creates, alters, deletes and restores topics, and says beforehand what a change would destroy. The
-// command line and the web UI both use it, so they show the same warnings and make the same requests.
+// Package topicadmin plans and applies the creation, alteration, deletion and restoration of topics. A [Planner] makes the plans, and
+// the command line, `cpnode apply` and the web UI render them. See ../DESIGN.md.
 package topicadmin
 
 import (
 	"context"
 	"fmt"
-	"maps"
-	"slices"
+	"time"
 	"uuid"
 
+	"github.com/cpnode/cpnode/admin/schemaadmin"
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/api/console"
 	"github.com/cpnode/cpnode/ops"
@@ -19,8 +19,8 @@ import (
 type Plane interface {
 	ClusterStatus(context.Context, *api.ClusterStatusRequest, ...api.Option) (*api.ClusterStatusResponse, error)
 	CreateTopics(context.Context, *ops.CreateTopicsRequest, ...api.Option) (*ops.CreateTopicsResponse, error)
-	DescribeAcls(context.Context, *ops.DescribeAclsRequest, ...api.Option) (*ops.DescribeAclsResponse, error)
 	DescribeTable(context.Context, *ops.DescribeTableRequest, ...api.Option) (*ops.DescribeTableResponse, error)
+	DescribeTopic(context.Context, *ops.DescribeTopicRequest, ...api.Option) (*ops.DescribeTopicResponse, error)
 	ListOffsets(context.Context, *ops.ListOffsetsRequest, ...api.Option) (*ops.ListOffsetsResponse, error)
 	ListTables(context.Context, *ops.ListTablesRequest, ...api.Option) (*ops.ListTablesResponse, error)
 	ListTopics(context.Context, *ops.ListTopicsRequest, ...api.Option) (*ops.ListTopicsResponse, error)
@@ -32,32 +32,34 @@ type Plane interface {
 type UserPlane interface {
 	Plane
 	Viewer(context.Context, *console.ViewerRequest) (*console.Viewer, error)
+	FirstOffsets(context.Context, *console.FirstOffsetsRequest) (*console.FirstOffsets, error)
+}
+
+// Planner plans and applies changes of topics, as one user. It caches what all plans share, so it serves one command or request.
+type Planner struct {
+	Plane    UserPlane
+	Registry schemaadmin.RegistryFor
+	// OnThrottle is called before each wait for the user's mutation quota. If it is nil, an exceeded quota is an error.
+	OnThrottle func(wait time.Duration)
+
+	trash map[string][]ops.TopicInfo // by name, oldest deletion first; nil until the topics are listed
 }
 
 // NewID returns a random UUID of version 4.
 func NewID() store.TopicID { return store.TopicID(uuid.NewV4()) }
 
-// Create fails where the control plane refuses the topic.
-func Create(ctx context.Context, plane Plane, topic ops.CreateTopic) (*ops.CreateTopicsResponse, error) {
-	answer, err := plane.CreateTopics(ctx, &ops.CreateTopicsRequest{Topics: []ops.CreateTopic{topic}})
+// Put sends one request without a plan. It serves the changes that only one command offers.
+func Put(ctx context.Context, plane Plane, topic ops.CreateTopic) error {
+	response, err := plane.CreateTopics(ctx, &ops.CreateTopicsRequest{Topics: []ops.CreateTopic{topic}})
 	if err != nil {
-		return nil, err
+		return err
 	}
-	if a := answer.Topics[0]; a.Error != ops.None {
-		return nil, fmt.Errorf("topic %s: %s: %s", topic.TopicName, a.Error, a.Message)
-	}
-	return answer, nil
+	return rejectionOf(topic.TopicName, response.Topics[0])
 }
 
-// Alter removes the unset keys from a topic, so that a broker's own defaults apply again.
-func Alter(ctx context.Context, plane Plane, topic ops.CreateTopic, unset []string) (*ops.CreateTopicsResponse, error) {
-	removing, known := topic, ops.TopicConfigKeys()
-	removing.Config = maps.Clone(topic.Config)
-	for _, name := range slices.Compact(slices.Sorted(slices.Values(unset))) {
-		if !known[name].Fixed {
-			delete(removing.Config, name)
-			removing.Unset = append(removing.Unset, name)
-		}
+func rejectionOf(name string, result ops.CreatedTopic) error {
+	if result.Error == ops.None {
+		return nil
 	}
-	return Create(ctx, plane, removing)
+	return fmt.Errorf("topic %s: %s: %s", name, result.Error, result.Message)
 }

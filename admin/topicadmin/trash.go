@@ -5,7 +5,9 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sync"
 
+	"github.com/cpnode/cpnode/admin/review"
 	"github.com/cpnode/cpnode/api/console"
 	"github.com/cpnode/cpnode/internal/base/words"
 	"github.com/cpnode/cpnode/ops"
@@ -21,22 +23,94 @@ func DeleteQuestion(t *ops.DescribeTopicResponse) string {
 	return fmt.Sprintf("Delete topic %s (%s): %s, %s?", t.TopicName, t.TopicID, words.Counted(t.Partitions, "partition"), holds)
 }
 
-// Final is the outlook of a permanent deletion, or the end of it.
-const Final = "This cannot be undone."
+// DeletionMode is the kind of a deletion.
+type DeletionMode int
 
-// DeletionOutlook says whether a deletion could be undone. The leader is asked, since its setting counts.
-func DeletionOutlook(ctx context.Context, plane UserPlane, id store.TopicID, now bool) (string, error) {
-	if now {
-		return Final, nil
+// The modes of deletion.
+const (
+	ToTrash     DeletionMode = iota
+	Permanently              // also for a topic that is in the trash
+	Prune                    // to the trash, which records that a declaration has omitted the topic
+)
+
+// Deletion is the plan to delete a topic.
+type Deletion struct {
+	review.Review
+	Topic ops.TopicInfo
+	// Permanent is also true for a topic that the trash cannot keep. Outlook is the sentence that reports it.
+	Permanent bool
+	Outlook   string
+	// Table is zero if the topic has no table.
+	Table store.TableID
+
+	// Delete sets Applied and Result.
+	Applied bool
+	Result  ops.TrashedTopic
+
+	mode DeletionMode
+}
+
+// PlanDeletions plans the deletion of each topic.
+func (p *Planner) PlanDeletions(ctx context.Context, mode DeletionMode, topics ...ops.TopicInfo) (plans []*Deletion, _ error) {
+	for _, t := range topics {
+		plans = append(plans, &Deletion{Topic: t, mode: mode, Permanent: true, Outlook: "This cannot be undone."})
 	}
-	answer, err := plane.TrashTopics(ctx, &ops.TrashTopicsRequest{TopicIDs: []store.TopicID{id}, DryRun: true})
-	switch {
-	case err != nil:
-		return "", err
-	case answer.Topics[0].PurgeAt == 0:
-		return Final, nil
+	if mode != Permanently {
+		if err := p.addOutlooks(ctx, plans); err != nil {
+			return nil, err
+		}
 	}
-	return "It can be restored until " + words.Time(answer.Topics[0].PurgeAt) + WhoRestores(ctx, plane) + ".", nil
+	for _, d := range plans {
+		d.Warn(review.HoldsSchemas, SchemasWarnings(d.Topic.TopicName)...)
+		var warnings []string
+		warnings, d.Table = tableStaysWarnings(ctx, p.Plane, &d.Topic, d.Permanent)
+		d.Warn(review.TableStays, warnings...)
+	}
+	return plans, nil
+}
+
+// addOutlooks asks the leader, whose setting counts, how long the trash would keep each topic.
+func (p *Planner) addOutlooks(ctx context.Context, plans []*Deletion) error {
+	whoRestores := sync.OnceValue(func() string { return WhoRestores(ctx, p.Plane) })
+	for page := range slices.Chunk(plans, PageRows) {
+		request := trashRequest(page)
+		request.DryRun = true
+		response, err := p.Plane.TrashTopics(ctx, request)
+		if err != nil {
+			return err
+		}
+		for i, d := range page {
+			if purgeAt := response.Topics[i].PurgeAt; purgeAt != 0 {
+				d.Permanent = false
+				d.Outlook = "It can be restored until " + words.Time(purgeAt) + whoRestores() + "."
+			}
+		}
+	}
+	return nil
+}
+
+func trashRequest(plans []*Deletion) *ops.TrashTopicsRequest {
+	request := &ops.TrashTopicsRequest{Now: plans[0].mode == Permanently, Pruned: plans[0].mode == Prune}
+	for _, d := range plans {
+		request.TopicIDs = append(request.TopicIDs, d.Topic.TopicID)
+	}
+	return request
+}
+
+// Delete applies the plans of one call of PlanDeletions, in order.
+func (p *Planner) Delete(ctx context.Context, plans ...*Deletion) error {
+	partitions := func(d *Deletion) int64 { return d.Topic.Partitions }
+	return sendInBatches(ctx, p, plans, partitions, func(batch []*Deletion) error {
+		response, err := p.Plane.TrashTopics(ctx, trashRequest(batch))
+		if err != nil {
+			return err
+		}
+		for i, d := range batch {
+			d.Applied = true
+			d.Result = response.Topics[i]
+		}
+		return nil
+	})
 }
 
 // WhoRestores continues a sentence which says that a topic can be restored. It is empty for a user who may do that. A permission on the
@@ -49,21 +123,6 @@ func WhoRestores(ctx context.Context, plane UserPlane) string {
 	return ", but only with the permission alter on the cluster, which administrators have"
 }
 
-// Delete moves a topic to the trash, or deletes the topic permanently if now is set.
-func Delete(ctx context.Context, plane Plane, id store.TopicID, now bool) (*ops.TrashedTopic, error) {
-	trashed, err := plane.TrashTopics(ctx, &ops.TrashTopicsRequest{TopicIDs: []store.TopicID{id}, Now: now})
-	if err != nil {
-		return nil, err
-	}
-	return &trashed.Topics[0], nil
-}
-
-// Prune is Delete for a topic that a declaration lacks. The trash remembers that.
-func Prune(ctx context.Context, plane Plane, id store.TopicID) error {
-	_, err := plane.TrashTopics(ctx, &ops.TrashTopicsRequest{TopicIDs: []store.TopicID{id}, Pruned: true})
-	return err
-}
-
 // Undelete restores a topic from the trash under a name.
 func Undelete(ctx context.Context, plane Plane, id store.TopicID, name string) (*ops.UndeleteTopicResponse, error) {
 	answer, err := plane.UndeleteTopic(ctx, &ops.UndeleteTopicRequest{TopicID: id, TopicName: name})
@@ -71,7 +130,7 @@ func Undelete(ctx context.Context, plane Plane, id store.TopicID, name string) (
 	case err != nil:
 		return nil, err
 	case answer.Error == ops.TopicAlreadyExists:
-		return nil, fmt.Errorf("another topic is named %s: delete that one first, or restore this one under another name with --name", name)
+		return nil, review.Noticef(review.NameTaken, "another topic is named %s: delete that one first", name)
 	case answer.Error != ops.None:
 		return nil, fmt.Errorf("topic %s: %s: %s", name, answer.Error, answer.Message)
 	}
@@ -90,23 +149,31 @@ func TrashState(t ops.TopicInfo) string {
 	return fmt.Sprintf("was deleted at %s, and its records are in the trash until %s", words.Time(t.DeletedAt), words.Time(t.PurgeAt))
 }
 
-// EmptyTopicWarning precedes the creation of a topic with the name of a deleted one.
-func EmptyTopicWarning(deleted ops.TopicInfo) string {
-	return fmt.Sprintf("topic %s %s; the new topic is empty. `cpnode topic undelete %s --name NAME` restores them, "+
-		"with the permission alter on the cluster", deleted.TopicName, TrashState(deleted), deleted.TopicID)
+// UseListing gives the planner the topics that the caller has already listed, so that its plans do not list them again.
+func (p *Planner) UseListing(topics []ops.TopicInfo) {
+	p.trash = map[string][]ops.TopicInfo{}
+	for _, t := range InTrash(topics) {
+		p.trash[t.TopicName] = append(p.trash[t.TopicName], t)
+	}
 }
 
-// NameInTrashWarnings has the EmptyTopicWarning of a new topic, if it needs one. It has none if the topics cannot be
-// listed: a user who may create a topic need not be allowed to see any.
-func NameInTrashWarnings(ctx context.Context, plane Plane, name string) []string {
-	all, err := ListVisible(ctx, plane)
-	if err != nil {
-		return nil
+// InTrash returns the restorable topics of a name, oldest deletion first. It returns none if the topics cannot be listed, because a user
+// who may create a topic need not be allowed to see any.
+func (p *Planner) InTrash(ctx context.Context, name string) []ops.TopicInfo {
+	if p.trash == nil {
+		all, _ := ListVisible(ctx, p.Plane)
+		p.UseListing(cmp.Or(all, &ops.ListTopicsResponse{}).Topics)
 	}
-	// A new offsets feed is filled again, so nothing is left behind in the old one.
-	named := InTrash(slices.DeleteFunc(all.Topics, func(t ops.TopicInfo) bool { return t.TopicName != name || t.OffsetsFeed }))
-	if len(named) == 0 {
-		return nil
+	return p.trash[name]
+}
+
+func (p *Planner) warnOfNameInTrash(ctx context.Context, c *Change) {
+	named := p.InTrash(ctx, c.Topic.TopicName)
+	if len(named) == 0 || named[len(named)-1].OffsetsFeed { // a new offsets feed is filled again, so the old one holds nothing more
+		return
 	}
-	return []string{EmptyTopicWarning(named[len(named)-1])}
+	deleted := named[len(named)-1]
+	warning := review.Noticef(review.NameInTrash, "topic %s %s; the new topic is empty", deleted.TopicName, TrashState(deleted))
+	warning.Subject = deleted.TopicID.String()
+	c.Warnings = append(c.Warnings, warning)
 }

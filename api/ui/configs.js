@@ -4,7 +4,7 @@
 import { ask } from './api.js';
 import { h } from './dom.js';
 import { Feed } from './feed.js';
-import { dash, withUnit } from './format.js';
+import { capital, dash, withUnit } from './format.js';
 import { tag } from './parts.js';
 import { sortable } from './sorting.js';
 
@@ -19,8 +19,11 @@ const rank = c => Object.keys(sources).indexOf(c.source);
 /** @param {Config} c */
 const value = c => (withUnit(c.name, c.value) ? [withUnit(c.name, c.value), ' ', h('small', `(${c.value})`)] : c.value || dash);
 
+/** @param {Config} c */
+const noEffect = c => c.no_effect && h('small.below', tag('degraded', 'No effect'), ` ${capital(c.no_effect)}.`);
+
 /** @param {Config[]} configs */
 export const configTable = configs => sortable('configs', [...configs].sort((a, b) => rank(a) - rank(b)), [
-  ['Name', c => c.name, '', c => c.name], ['Value', value, 'wraps'],
+  ['Name', c => c.name, '', c => c.name], ['Value', c => [value(c), noEffect(c)], 'wraps'],
   ['Source', c => (c.source === 'default' ? h('span.note', sources.default) : tag('', sources[c.source])), '', rank],
 ], { initial: { key: 'Source', descending: false } });

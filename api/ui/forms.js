@@ -133,13 +133,16 @@ const positions = {
   start: 'The oldest record', end: 'The end, skipping all records', time: 'A time', offset: 'An offset', shift: 'A number of records from the current offset',
 };
 
-/** @param {string} group @returns {Form} */
-export function resetGroup(group) {
+const newGroupTypes = { config: 'As its configuration implies', consumer: 'Consumer group', share: 'Share group' };
+
+/** @param {string} group @param {boolean} isNew @returns {Form} */
+export function resetGroup(group, isNew) {
   const position = choice(positions), topic = input({ placeholder: 'All with a committed offset' });
   const partitions = input({ placeholder: 'All', pattern: ' *\\d{1,9}( *, *\\d{1,9})* *', title: 'Comma-separated numbers' });
   // Offsets are text, because a number of JavaScript loses digits.
   const offset = input({ required: '', pattern: '\\d+', inputmode: 'numeric' }), shift = input({ required: '', pattern: '[+\\-]?\\d+' });
   const time = input({ required: '', type: 'datetime-local', step: 1 }), detail = h('div');
+  const type = choice(newGroupTypes);
   /** @type {Record<string, Element | undefined>} */
   const details = {
     time: field('Time', time, 'In the time zone of this browser.'), offset: field('Offset', offset),
@@ -156,8 +159,12 @@ export function resetGroup(group) {
     fields: [
       field('Move to', position, 'Stop the consumers of the group first.'), detail,
       sideBySide(field('Topic', topic), field('Partitions', partitions)),
+      isNew && field('Type of the new group', type, 'The reset creates the group. Share consumers can join only a share group.'),
     ],
-    input: () => ({ group_id: group, topic: topic.value.trim(), partitions: partitions.value.match(/\d+/g)?.map(Number), ...target() }),
+    input: () => ({
+      group_id: group, topic: topic.value.trim(), partitions: partitions.value.match(/\d+/g)?.map(Number), ...target(),
+      share: type.value === 'config' ? null : type.value === 'share',
+    }),
   };
 }
 

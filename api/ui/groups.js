@@ -219,7 +219,7 @@ export function groupView(query) {
   ];
   return {
     title: `Group ${id}`, draw,
-    forms: { alter: () => alterGroup(id, configs.value ?? []), reset: () => resetGroup(id), delete: () => deleteGroup(id) },
+    forms: { alter: () => alterGroup(id, configs.value ?? []), reset: () => resetGroup(id, lag.value?.error !== 'NONE'), delete: () => deleteGroup(id) },
     get feeds() { return lag.error?.status === 403 ? [lag] : [lag, permitted, membership, history, configs, problems]; },
   };
 }

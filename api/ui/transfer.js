@@ -4,7 +4,7 @@
 /** @import {Export, Form, Unsearched} from './types.js' */
 import { exportRecords } from './api.js';
 import { h, set } from './dom.js';
-import { checkbox, field, input } from './fields.js';
+import { choice, field, input } from './fields.js';
 import { count } from './format.js';
 import { name, prose } from './parts.js';
 
@@ -17,21 +17,23 @@ const downloadMs = 60_000;
 const originalTopic = entry => originHeaders
   .map(header => entry.headers.filter(([key]) => key.text === header).at(-1)?.[1].text).find(Boolean);
 
+const sources = { original: 'The original, if it is still available', copy: 'This dead-letter record itself' };
+
 /** @param {string} topic @param {Entry} entry @returns {Form} */
 export function resend(topic, entry) {
   const { partition, offset } = entry.record, origin = originalTopic(entry);
-  const target = input({ required: '', value: origin ?? topic }), original = input();
+  const target = input({ required: '', value: origin ?? topic }), source = choice(sources);
   const toPartition = input({ type: 'number', min: 0, max: 2147483647 });
-  original.checked = !!origin && entry.value.size <= 0; // the dead-letter record has no copy
   return {
     action: 'resend', title: ['Resend a record of ', name(topic)], verb: 'Resend record', previewed: true,
     fields: [
       field('To topic', target, `${origin ? 'This dead-letter record came from that topic. ' : ''}The key, value and headers are sent exactly, with the current time.`),
       field('To partition', toPartition, "If empty, the record returns to its own partition. In another topic, Java's murmur2 hash of the key chooses the partition, which differs from librdkafka's default."),
-      origin && checkbox('Send the original record instead, with its own headers', original),
+      origin && field('Record', source, 'Only the original has the headers of its producer.'),
     ],
     input: () => ({
-      topic, partition, offset, to: target.value.trim(), to_partition: toPartition.value ? Number(toPartition.value) : null, original: original.checked,
+      topic, partition, offset, to: target.value.trim(), to_partition: toPartition.value ? Number(toPartition.value) : null,
+      copy: source.value === 'copy',
     }),
   };
 }

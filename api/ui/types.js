@@ -109,7 +109,7 @@
  * @typedef {{group_id: string, members: number, moved: boolean, denied: boolean, topics: string[], other_topics: string[]}} MigratingGroup
  * @typedef {{topic?: string, group_id?: string}} Subject
  * @typedef {{end_ms: number, step_ms: number, series: Record<string, number[] | undefined>, omitted: boolean}} History
- * @typedef {{name: string, value: string, source: string}} Config
+ * @typedef {{name: string, value: string, source: string, no_effect?: string}} Config
  * @typedef {{topics: MigratingTopic[], groups: MigratingGroup[], problem: string}} Migration
  */
 

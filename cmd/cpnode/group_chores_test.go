@@ -38,7 +38,7 @@ func (g *guardedNode) testGroupConfigs(t *testing.T) {
 		{exitFailed, "", alter + "--config share.delivery.count.limit=99 --dry-run" + g.admin, "must be 2 to 10"},
 		{exitFailed, "", alter + "--config " + topic + "=failed" + g.admin, `must begin with "dlq."`},
 		{exitUsage, "", alter + "--unset share.isolation.levl" + g.admin, `unknown key .*did you mean share.isolation.level`},
-		{exitUsage, "", alter + "--config share.isolation.level=none" + g.admin, "must be read_committed or"},
+		{exitUsage, "", alter + "--config share.isolation.level=none" + g.admin, "must be read_uncommitted or read_committed"},
 		{exitUsage, "", alter + g.admin, "specify --config"},
 		{exitFailed, "", alter + "--unset " + topic + g.reader, "requires the permission alter_configs on group g-tuned"},
 		{exitFailed, "", "group config g-tuned" + g.reader, "requires the permission describe_configs on group g-tuned"},
@@ -66,7 +66,7 @@ func (g *guardedNode) testCopyAndDeleteOffsets(t *testing.T) {
 		{exitUsage, "", "group copy-offsets g-old g-old" + g.reader, "the same group"},
 		{exitOK, "y\n", "group copy-offsets g-old g-new" + g.reader, "new group g-new in 3 partitions"},
 		{exitFailed, "", "group copy-offsets g-old g-new --share -y" + g.reader, "exists with the type classic"},
-		{exitOK, "", "group copy-offsets g-old g-queue --share -y" + g.reader, "new group g-queue"},
+		{exitOK, "", "group copy-offsets g-old g-queue --share -y" + g.reader, "new share group g-queue"},
 		{exitOK, "", "group describe g-queue" + g.reader, `share protocol(?s).*t-used +0 +2 +3 +1 `},
 
 		{exitUsage, "", "group delete-offsets g-new" + g.admin, "--topic: is required"},
@@ -100,10 +100,10 @@ func (g *guardedNode) testDeadLetters(t *testing.T) {
 		{exitOK, "", "group alter g-failing --config share.auto.offset.reset=earliest" + g.admin, ""},
 		{exitOK, "", "group alter g-failing --config errors.deadletterqueue.topic.name=dlq.f" + g.admin, ""},
 		{exitOK, "", "topic consume t-failing --share-group g-failing -n 1 --acknowledge reject" + g.reader, "^bad\n$"},
-		{exitOK, "", "group describe g-failing" + g.admin, "topic dlq.f, 1 record waiting\n.*does not exist; run .* topic create"},
+		{exitOK, "", "group describe g-failing" + g.admin, "topic dlq.f, 1 record waiting\n.*does not exist; create it with"},
 		{exitOK, "", "group describe g-failing" + g.reader, "1 record waiting\n  the reason requires the permission describe"},
 		{exitOK, "", "topic create dlq.f" + g.admin, ""},
-		{exitOK, "", "group describe g-failing -o json" + g.admin, `"waiting": 1,\s+"problem": "topic dlq.f does not accept`},
+		{exitOK, "", "group describe g-failing -o json" + g.admin, `"waiting": 1,(?s).*"problem": "topic dlq.f does not accept`},
 		{exitOK, "", "topic alter dlq.f --config errors.deadletterqueue.group.enable=true" + g.admin, ""},
 	})
 	awaitOutput(t, "group describe g-failing"+g.admin, "dead-letter topic dlq.f, 0 records waiting\n$")

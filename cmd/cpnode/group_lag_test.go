@@ -9,7 +9,7 @@ func (g *guardedNode) testLagOfStoppedGroups(t *testing.T) {
 	tenRecords := strings.Repeat("job\n", 10)
 	runSteps(t, []step{
 		{exitOK, "", "topic create t-widened --partitions 1" + g.admin, "t-widened"},
-		{exitOK, "", "group reset g-stopped-share --share --topic t-widened --to end --yes" + g.admin, "new group"},
+		{exitOK, "", "group reset g-stopped-share --share --topic t-widened --to end --yes" + g.admin, "new share group"},
 		{exitOK, "", "group reset g-stopped --topic t-widened --to end --yes" + g.admin, "new group"},
 		{exitOK, "", "topic alter t-widened --partitions 2 --yes" + g.admin, "2 partitions"},
 		{exitOK, tenRecords, "topic produce t-widened --partition 1" + g.admin, ""},

@@ -185,7 +185,7 @@ func (g *guardedNode) testQuotasAndGroupConfigs(t *testing.T) {
 func (g *guardedNode) testShareGroups(t *testing.T) {
 	g.topic(t, "t-jobs", "1\n2\n3\n")
 	runSteps(t, []step{
-		{exitOK, "", "group reset g-jobs --share --topic t-jobs --to 1 -y" + g.reader, "new group g-jobs"},
+		{exitOK, "", "group reset g-jobs --share --topic t-jobs --to 1 -y" + g.reader, "new share group g-jobs"},
 		{exitOK, "", "group describe g-jobs" + g.admin, `0 members, share protocol(?s).*START.*t-jobs +0 +1 +3 +2 +\d+s +-\n$`},
 		{exitOK, "", "group list" + g.watcher, `g-jobs +Empty +0 +2 .* share\n`},
 		{exitOK, "", "group reset g-jobs --shift-by 1 -y" + g.reader, `t-jobs +0 +1 +2 +\+1 +1\n`},

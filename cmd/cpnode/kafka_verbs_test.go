@@ -191,7 +191,7 @@ func (g *guardedNode) testPositions(t *testing.T) {
 		require.Equal(t, strings.Fields(want), strings.Fields(r.stdout), offset)
 		require.Equal(t, offset == "99" || offset == "2999-01-01", r.stderr != "", "%s: %s", offset, r.stderr)
 	}
-	reset := "group reset g-times --topic t-times --dry-run" + g.reader
+	reset := "group reset g-times --topic t-times --share=false --dry-run" + g.reader
 	runSteps(t, []step{
 		{exitOK, "", reset + " --to 1798576000000", "^warning: offset 1798576000000 is beyond the end of t-times-0, so 4 is used"},
 		{exitOK, "", reset + " --to 2999-01-01", "^warning: 2999-01-01T00:00:00Z is in the future"},
@@ -366,7 +366,7 @@ func (g *guardedNode) testLists(t *testing.T) {
 		{exitOK, "", "cluster status" + g.admin, `BROKER .*\n1000001 +dev +yes +eu-1a +` + g.kafka + ` +PLAINTEXT +\S+ +\d+\n`},
 		{exitOK, "", "topic alter t-list --partitions 3" + g.admin, "3 partitions, previously 1\n"},
 		{exitOK, "", "topic alter t-list --partitions 3" + g.admin, "^topic t-list already has 3 partitions\n$"},
-		{exitFailed, "", "topic alter t-list --partitions 2" + g.admin, "has 3 partitions, and none can be removed"},
+		{exitFailed, "", "topic alter t-list --partitions 2" + g.admin, "has 3 partitions, not 2, and none can be removed"},
 		{exitOK, "", "topic alter t-list --config min.insync.replicas=2,retention.ms=7d" + g.admin,
 			"^warning: min.insync.replicas=2 has no effect: [^\n]*\ntopic"},
 		{exitOK, "", "topic describe t-list" + g.admin, `retention.ms=604800000\nno effect: min.insync.replicas\n`},

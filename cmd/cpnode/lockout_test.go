@@ -29,7 +29,7 @@ func TestNobodyIsLockedOutInSilence(t *testing.T) {
 	runSteps(t, []step{
 		{exitOK, nothing, prune + ci, kept},
 		{exitOK, nothing, prune + ciToken, kept},
-		{exitFailed, "n\n", "acl delete ci" + ciToken, "warning: this command is logged in as User:ci, which may lose alter"},
+		{exitFailed, "n\n", "acl delete ci" + ciToken, "warning: you are logged in as User:ci, which may lose alter"},
 		{exitOK, "acls: [{user: ci, deny: [all], cluster: true}]", "apply -f - --dry-run" + ci, "^warning: .* may lose alter"},
 		{exitOK, "acls: [{user: ci, allow: [alter], cluster: true}]", "apply -f - --yes --prune acls" + ci, "applied 2 changes"},
 		{exitFailed, "", "user delete ada --yes" + ada, "no administrator could log in.*nothing was changed"},

@@ -14,11 +14,13 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/cpnode/cpnode/admin/review"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/cli"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/connection"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/console"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/guard"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/output"
+	"github.com/cpnode/cpnode/cmd/cpnode/internal/remedy"
 	"github.com/cpnode/cpnode/internal/base/asyncwriter"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
@@ -63,7 +65,7 @@ func execute(ctx context.Context, root *cobra.Command, args []string, stdin io.R
 	case ctx.Err() != nil && errors.Is(err, context.Canceled):
 		guard.ReportInterruption(cmd, err)
 		return exitInterrupted
-	case cli.IsUsage(err):
+	case cli.IsUsage(err), review.HasCode(err, review.Invalid):
 		fmt.Fprintf(stderr, "cpnode: %s\nSee: %s --help\n", output.PrintableLines(err.Error()), cli.AsTyped(cmd.CommandPath()))
 		return exitUsage
 	case errors.Is(err, &ops.Error{Code: ops.Unauthenticated}):
@@ -71,7 +73,7 @@ func execute(ctx context.Context, root *cobra.Command, args []string, stdin io.R
 			output.PrintableLines(err.Error()))
 		return exitFailed
 	default:
-		fmt.Fprintf(stderr, "cpnode: %s\n", output.PrintableLines(connection.ExplainNoAnswer(err).Error()))
+		fmt.Fprintf(stderr, "cpnode: %s\n", output.PrintableLines(remedy.Explain(connection.ExplainNoAnswer(err))))
 		return exitFailed
 	}
 }

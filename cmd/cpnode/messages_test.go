@@ -49,7 +49,6 @@ func TestEmptyListsAndRefusalsSayWhatToDo(t *testing.T) {
 		"no diskless logs yet; `"+cli.Program+" switch status ledger` shows its classic partitions\n")
 
 	for want, args := range map[string][]string{
-		"topic a/b: INVALID_REQUEST: the name must be 1 to 249 letters": {"a/b"},
 		"topic orders: TOPIC_ALREADY_EXISTS: the name is already used by topic ": {"orders",
 			"--id=965eda32-dae4-4550-8201-e2bd73ab4876"},
 		"topic orders: INVALID_REQUEST: num_partitions must be at most 10000": {"orders",
@@ -62,6 +61,7 @@ func TestEmptyListsAndRefusalsSayWhatToDo(t *testing.T) {
 		require.Equal(t, exitFailed, r.code, args)
 		require.Contains(t, r.stderr, want)
 	}
+	require.Contains(t, typing(t, exitUsage, "", "topic create a/b "+endpoint), "the name must be 1 to 249 letters")
 }
 
 // A person is told who did not answer as a node would, without a code for programs.

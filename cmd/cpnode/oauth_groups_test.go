@@ -28,7 +28,7 @@ func TestPruneRetiresAGroupOfAdministrators(t *testing.T) {
 		{exitOK, "", "acl add Group:platform --allow all --cluster" + at, "added: 1"},
 		{exitOK, "", "acl add Group:brokers --allow cluster-action,alter --cluster" + at, "added: 2"},
 		{exitOK, "acls: []", "apply -f - --yes --prune acls" + at,
-			"(?s)warning: Group:platform loses all.*delete acl Group:platform.*applied 1 change"},
+			"(?s)warning: stateless brokers may authenticate as Group:platform.*delete acl Group:platform.*applied 1 change"},
 		{exitOK, "", "acl list Group:platform" + at, "^no ACLs"},
 	})
 }
@@ -70,7 +70,7 @@ func TestGroupsThatMatchNothing(t *testing.T) {
 		{exitOK, "", "acl add group:temps" + deny, "^warning: .* a group is written Group:temps"},
 		{exitOK, "", "acl add Group:a,b" + deny, "^warning: .* one name with a comma"},
 		{exitOK, "", "acl add Group:contr* --allow read --topic a" + at, "^warning: .* no patterns.*\nACLs added: 1"},
-		{exitOK, "acls: [{user: 'Group:CN=a b,OU=c', deny: [read], topics: [a]}]", apply, "^create acl"},
+		{exitOK, "acls: [{user: 'Group:CN=a b,OU=c', deny: [read], topics: [a]}]", apply, "^warning: access is off.*\ncreate acl"},
 		{exitUsage, "", "quota set Group:analysts --produce 1MiB" + at, "a quota cannot name the group"},
 		{exitUsage, "quotas: [{user: 'Group:analysts', produce: 1MiB}]", apply, "a quota cannot name the group"},
 		{exitOK, "", "quota list" + at, "^no quotas"},

@@ -28,7 +28,7 @@ func (g *guardedNode) testResendOfAnUnrelatedRecord(t *testing.T) {
 		says   string
 	}{
 		{kgo.Record{Timestamp: earlier}, exitFailed, "is newer than the dead-letter record.*topic undelete"},
-		{kgo.Record{Key: []byte("k"), Value: []byte("old"), Timestamp: now}, exitFailed, "differs from.*Resend the copy instead"},
+		{kgo.Record{Key: []byte("k"), Value: []byte("old"), Timestamp: now}, exitFailed, "differs from.*--copy resends the copy instead"},
 		{kgo.Record{Key: []byte("other"), Value: []byte("new"), Timestamp: now}, exitFailed, "differs from"},
 		{kgo.Record{Key: []byte("k"), Value: []byte("new"), Timestamp: earlier}, exitOK, "^resent"},
 		{kgo.Record{Key: []byte("t-recreated/0/0/g"), Value: []byte{}, Timestamp: now}, exitOK, "^resent"},
@@ -57,7 +57,7 @@ func (g *guardedNode) testResendOfTransactions(t *testing.T) {
 	runSteps(t, []step{
 		{exitOK, "", resend + "0 --dry-run", "^warning: .*belongs to an aborted transaction"},
 		{exitFailed, "", resend + "1 --dry-run", "is a transaction marker"},
-		{exitOK, "", resend + "2 --dry-run", "^dry run"},
+		{exitOK, "", resend + "2 --dry-run", "^  partition: 0\n  key: null\n  value: v\ndry run"},
 	})
 }
 

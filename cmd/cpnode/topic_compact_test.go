@@ -27,7 +27,7 @@ func TestOlderTopicIsCompactedOnceMarked(t *testing.T) {
 	}
 	unmarked := "not marked for compaction, so it keeps every record; `" + cli.Program + " topic compact orders` marks it\n"
 	require.Contains(t, topic(exitOK, "", "create orders --config cleanup.policy=compact,segment.ms=100,min.cleanable.dirty.ratio=0"),
-		"note: topic orders is "+unmarked)
+		"warning: topic orders is "+unmarked)
 	topic(exitOK, "", "create plain")
 	for _, value := range []string{"old", "new"} {
 		require.NoError(t, kafkaClient(t, broker).ProduceSync(t.Context(), kgo.KeyStringRecord("key", value)).FirstErr())

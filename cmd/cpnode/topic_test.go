@@ -63,12 +63,12 @@ func TestAlterSaysWhatRetentionWillDelete(t *testing.T) {
 		"permanently deletes about 10 records of topic orders. Continue? [y/N] cpnode: aborted; nothing was changed": {
 			"--config=retention.ms=86400000",
 		},
-		"deletes about 20 records":                                     {"--config=retention.ms=5"},
-		"deletes about 15 records":                                     {"--config=retention.bytes=500"},
-		"specify --config KEY=VALUE or --unset KEY":                    {},
-		"--unset: retention.msec is not a config key (did you mean":    {"--unset=retention.msec"},
-		"--config, --unset: retention.ms is in both":                   {"--unset=retention.ms", "--config=retention.ms=5"},
-		"topics[0].config[\"retention.ms\"]: must be an integer >= -1": {"--config=retention.ms=x"},
+		"deletes about 20 records":                         {"--config=retention.ms=5"},
+		"deletes about 15 records":                         {"--config=retention.bytes=500"},
+		"specify --config KEY=VALUE or --unset KEY":        {},
+		"retention.msec is not a config key (did you mean": {"--unset=retention.msec"},
+		"retention.ms is both set and unset":               {"--unset=retention.ms", "--config=retention.ms=5"},
+		"retention.ms: must be an integer >= -1":           {"--config=retention.ms=x"},
 	} {
 		r := alter(args...)
 		require.NotEqual(t, exitOK, r.code)

@@ -90,7 +90,7 @@ func TestUndeleteAmongTopicsOfOneName(t *testing.T) {
 	require.Contains(t, refusal(t, "topic", "delete", "orders", e), "1 partition, 0 B? It can be restored until ")
 	require.Contains(t, mustRun(t, "topic", "delete", "orders", "-y", e), "topic undelete orders` restores it until ")
 	mustRun(t, "topic", "create", "orders", "--id", second, e)
-	require.Contains(t, refusal(t, "topic", "undelete", "orders", e), "with --name")
+	require.Contains(t, refusal(t, "topic", "undelete", "orders", e), "; --name restores")
 	require.Contains(t, refusal(t, "topic", "undelete", "orders", "--name", "old orders", e), "the name must be")
 	mustRun(t, "topic", "delete", "orders", "-y", e)
 	require.Regexp(t, `by its ID:\n  `+first+`.*\n  `+second, refusal(t, "topic", "undelete", "orders", e))

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"reflect"
@@ -15,13 +16,17 @@ import (
 
 // DecodeYAML reads the one document of a file that a person wrote into what v points to. A key that no yaml tag names
 // is an error. An empty file leaves v as it is.
-func DecodeYAML(data []byte, v any) error {
+// Each of parts also receives the keys that it has, so that a large document is parsed only once.
+func DecodeYAML(data []byte, v any, parts ...any) error {
 	root, err := onlyDocument(data)
 	if err != nil || root == nil {
 		return err
 	}
 	if err = checkKeys(root, reflect.TypeOf(v)); err == nil {
 		err = root.Decode(v)
+	}
+	for _, part := range parts {
+		err = cmp.Or(err, root.Decode(part))
 	}
 	if err != nil {
 		return explainYAML(data, err)

@@ -17,12 +17,3 @@ func DeadLetterTopicProblem(topic string, exists bool, config map[string]string)
 	}
 	return ""
 }
-
-// WaitWarning turns a DeadLetterTopicProblem into the warning that precedes a change of a group's config.
-func WaitWarning(problem string) string { return "failed records will wait, because " + problem }
-
-// DeadLetterLoss describes the effect of removing a group's dead-letter topic.
-func DeadLetterLoss(group string) string {
-	return fmt.Sprintf("Without a dead-letter topic, group %s drops failed records, including those that are waiting for that topic now.",
-		group)
-}

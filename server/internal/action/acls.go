@@ -64,103 +64,71 @@ func createACLs(ctx context.Context, s *session, in *newACLs) (*plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	present, err := s.plane.DescribeAcls(ctx, &ops.DescribeAclsRequest{Principal: request.ACLs[0].Principal})
+	change, err := s.planACLs(ctx, request.ACLs[0].Principal, acladmin.Request{Add: request.ACLs})
 	if err != nil {
 		return nil, err
 	}
-	acls := slices.DeleteFunc(request.ACLs, func(acl ops.ACL) bool { return slices.Contains(present.ACLs, acl) })
-	if len(acls) == 0 {
+	if len(change.Add) == 0 {
 		return nil, errors.New("there is nothing to change: these ACLs already exist")
 	}
-	ofPatterns, err := acladmin.CheckPatterns(acls, func(ops.ACL) bool { return true })
-	if err != nil {
-		return nil, err
-	}
-	ofUsers, err := acladmin.UnknownUserWarnings(ctx, s.plane, acladmin.UsersOf(acls), nil)
-	if err != nil {
-		return nil, err
-	}
-	p := previewACLs(acls, slices.Concat(ofPatterns, ofUsers, s.lockoutWarnings(ctx, acls, ops.Deny),
-		acladmin.DeniedAdministratorWarnings(ctx, s.plane, acls, nil), acladmin.AccessOffWarnings(ctx, s.plane, acls)))
-	p.Question = "Create " + words.Counted(len(acls), "ACL") + "?"
-	// A deny ACL can take away access.
-	p.Destructive = in.Permission == ops.Deny
-	p.apply = func(ctx context.Context) (string, error) {
-		response, err := s.plane.CreateAcls(ctx, &ops.CreateAclsRequest{ACLs: acls})
-		if err != nil {
-			return "", err
-		}
-		return describeAccessChange(response.Change(), "Created "+words.Counted(response.Created, "ACL")+".")
-	}
+	counted := words.Counted(len(change.Add), "ACL")
+	p := s.renderACLs(change, "Create "+counted+"?", "Created "+counted+".")
+	p.Destructive = in.Permission == ops.Deny // a deny ACL can take away access
 	return p, nil
 }
 
-// deleteACL plans the deletion of one ACL, with a warning if the caller or a broker may lose access.
+// deleteACL plans the deletion of one ACL.
 func deleteACL(ctx context.Context, s *session, acl *ops.ACL) (*plan, error) {
-	present, err := s.plane.DescribeAcls(ctx, &ops.DescribeAclsRequest{Principal: acl.Principal})
+	change, err := s.planACLs(ctx, acl.Principal, acladmin.Request{Remove: []ops.ACL{*acl}})
 	if err != nil {
 		return nil, err
 	}
-	if !slices.Contains(present.ACLs, *acl) {
+	if len(change.Remove) == 0 {
 		return nil, errors.New("this ACL does not exist; it may have been deleted meanwhile")
 	}
-	acls := []ops.ACL{*acl}
-	warnings := s.lockoutWarnings(ctx, acls, ops.Allow)
-	if acladmin.NeededByBrokers(*acl) {
-		warnings = append(warnings, acladmin.BrokerLoginWarnings(ctx, s.plane, acl.Principal)...)
-	}
-	p := previewACLs(acls, warnings)
-	p.Question = "Delete this ACL?"
+	p := s.renderACLs(change, "Delete this ACL?", "The ACL was deleted.")
 	p.Destructive = true
-	p.apply = func(ctx context.Context) (string, error) {
-		response, err := s.plane.DeleteAcls(ctx, &ops.DeleteAclsRequest{ACLs: acls})
-		if err != nil {
-			return "", err
-		}
-		return describeAccessChange(response.Change(), "The ACL was deleted.")
-	}
 	return p, nil
 }
 
-// lockoutWarnings warns if a change could remove the caller's own permission to manage ACLs. permission selects the dangerous ACLs: Allow
-// when acls are about to be deleted, and Deny when acls are about to be created. An administrator gets no warning.
-func (s *session) lockoutWarnings(ctx context.Context, acls []ops.ACL, permission string) []string {
-	caller := s.user.Principal()
-	affectsCaller := func(acl ops.ACL) bool {
-		// The groups in an OAuth token are not compared, so an ACL for any group counts.
-		namesCaller := acl.Principal == caller || acl.Principal == acladmin.PrincipalOf(ops.Wildcard) ||
-			(acl.NamesGroup() && s.user.Kind == access.ByOAuth)
-		return namesCaller && acl.Permission == permission && acladmin.GovernsACLs(acl)
+func (s *session) acls() *acladmin.Planner {
+	var caller acladmin.Caller
+	if user := s.user; user.Kind != access.Anonymous && user.Kind != access.Owner {
+		caller = acladmin.Caller{User: user.Principal(), Groups: slices.Collect(user.Groups.All())}
+		caller.GroupsUnknown = user.Kind == access.ByOAuth && !user.Groups.Known()
 	}
-	if !slices.ContainsFunc(acls, affectsCaller) || acladmin.IsAdministrator(ctx, s.plane, caller) {
-		return nil
-	}
-	return []string{acladmin.LockoutWarning("this page", caller)}
+	return &acladmin.Planner{Plane: s.plane, Caller: func(context.Context) acladmin.Caller { return caller }}
 }
 
-// previewACLs returns a plan whose preview shows the ACLs as a table, with the warnings. The caller adds the question and apply.
-func previewACLs(acls []ops.ACL, warnings []string) *plan {
-	p := &plan{facts: []any{acls, warnings}}
-	p.Warnings = warnings
+// planACLs plans a change of one principal's ACLs.
+func (s *session) planACLs(ctx context.Context, principal string, r acladmin.Request) (*acladmin.Change, error) {
+	present, err := s.plane.DescribeAcls(ctx, &ops.DescribeAclsRequest{Principal: principal})
+	if err != nil {
+		return nil, err
+	}
+	r.Present = present.ACLs
+	return s.acls().Plan(ctx, r)
+}
+
+// renderACLs returns a plan whose preview shows the ACLs as a table. Its result is done, followed by the names of any nodes that have not
+// applied the change yet.
+func (s *session) renderACLs(change *acladmin.Change, question, done string) *plan {
+	p := render(&change.Review, question)
 	p.Table = [][]string{{"Principal", "Permission", "Resource", "Host"}}
-	for _, acl := range acls {
+	for _, acl := range slices.Concat(change.Add, change.Remove) {
 		resource := strings.ToLower(acl.ResourceType)
 		if acl.ResourceType != ops.ResourceCluster {
 			resource += " " + acladmin.Pattern(acl)
 		}
 		p.Table = append(p.Table, []string{acl.Principal, strings.ToLower(acl.Permission + " " + acl.Operation), resource, acl.Host})
 	}
+	p.facts = append(p.facts, p.Table, p.Warnings)
+	p.apply = func(ctx context.Context) (string, error) {
+		err := s.acls().Apply(ctx, change)
+		if behind := change.Result.Behind; len(behind) > 0 {
+			done += " The previous rules still apply on these nodes until they have caught up: " + strings.Join(behind, ", ") + "."
+		}
+		return done, err
+	}
 	return p
-}
-
-// describeAccessChange returns the error of a rejected ACL change. Otherwise the result is the success message done, followed by the names
-// of any nodes that have not applied the change yet.
-func describeAccessChange(change *ops.AccessChange, done string) (string, error) {
-	if change.Error != ops.None {
-		return "", errors.New(change.Message)
-	}
-	if len(change.Behind) > 0 {
-		done += " The previous rules still apply on these nodes until they have caught up: " + strings.Join(change.Behind, ", ") + "."
-	}
-	return done, nil
 }

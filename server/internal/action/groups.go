@@ -6,12 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/cpnode/cpnode/admin/groupadmin"
 	"github.com/cpnode/cpnode/admin/kafkaclient"
-	"github.com/cpnode/cpnode/internal/kafka/groupconfig"
+	"github.com/cpnode/cpnode/api/console"
 )
 
 // maxResetPartitions bounds the table of a preview.
@@ -25,11 +24,14 @@ type groupReset struct {
 	// Exactly one of To and ShiftBy is set. To is a position in the command line's syntax, and ShiftBy is a number of records.
 	To      string `json:"to"`
 	ShiftBy string `json:"shift_by"`
+	// Share chooses the type of a group that does not exist. It is nil to let the group's config decide.
+	Share *bool `json:"share"`
 }
 
 // options validates the input of an offset reset, and converts the input to the Kafka client's options.
 func (in *groupReset) options() (o kafkaclient.ResetOptions, err error) {
 	o.Group = in.Group
+	o.Share = in.Share
 	if in.Topic != "" {
 		o.Topics = map[string][]int32{in.Topic: in.Partitions}
 	}
@@ -49,19 +51,27 @@ func (in *groupReset) options() (o kafkaclient.ResetOptions, err error) {
 	return o, nil
 }
 
+// groups returns the planner of offsets and deletions.
+func (s *session) groups(ctx context.Context) (*groupadmin.Planner, error) {
+	kafka, err := s.kafka(ctx)
+	deadLetters := func(ctx context.Context, id string) (*console.DeadLetters, error) {
+		s.config.CatchUp(ctx)
+		return s.config.DeadLetters(id)
+	}
+	return &groupadmin.Planner{Kafka: kafka, DeadLetters: deadLetters}, err
+}
+
 // resetGroup plans a reset of a group's committed offsets.
 func resetGroup(ctx context.Context, s *session, in *groupReset) (*plan, error) {
 	o, err := in.options()
 	if err != nil {
 		return nil, err
 	}
-	kafka, err := s.kafka(ctx)
+	planner, err := s.groups(ctx)
 	if err != nil {
 		return nil, err
 	}
-	var warnings []string
-	o.Warn = func(text string) { warnings = append(warnings, text) }
-	reset, err := kafka.PlanReset(ctx, o)
+	reset, err := planner.PlanReset(ctx, o)
 	if err != nil {
 		return nil, err
 	}
@@ -69,13 +79,12 @@ func resetGroup(ctx context.Context, s *session, in *groupReset) (*plan, error) 
 		return nil, fmt.Errorf("the reset covers more than %d partitions: choose a topic, or use `cpnode group reset`", maxResetPartitions)
 	}
 	p := previewReset(reset)
-	p.Warnings = warnings
 	p.apply = func(ctx context.Context) (string, error) {
 		// Commit the offsets that the user has confirmed, because a position such as the end of a partition may have moved since.
 		for i, offset := range p.offsets {
 			reset.Partitions[i].NewOffset = offset
 		}
-		return "The offsets of " + reset.Scope() + " were reset.", kafka.ApplyReset(ctx, reset)
+		return "The offsets of " + reset.Scope() + " were reset.", planner.Kafka.ApplyReset(ctx, reset)
 	}
 	return p, nil
 }
@@ -84,8 +93,9 @@ func resetGroup(ctx context.Context, s *session, in *groupReset) (*plan, error) 
 // the reset creates the group. The plan's facts include the committed offsets, so a commit after the preview makes the user confirm again.
 // The new offsets are not facts, because a position such as the end of a partition keeps moving.
 func previewReset(reset *kafkaclient.Reset) *plan {
-	p := &plan{facts: []any{reset.NewGroup}}
-	p.Question, p.Destructive = "Reset the offsets of "+reset.Scope()+"?", !reset.NewGroup
+	p := render(&reset.Review, "Reset the offsets of "+reset.Scope()+"?")
+	p.Destructive = !reset.NewGroup
+	p.facts = append(p.facts, reset.NewGroup, reset.Share)
 	p.Table = [][]string{{"Topic", "Partition", "Committed", "New", "Change", "New lag"}}
 	for _, c := range reset.Partitions {
 		committed, change := "", ""
@@ -106,24 +116,22 @@ type groupDeletion struct {
 
 // deleteGroup plans the deletion of an inactive group, with its committed offsets.
 func deleteGroup(ctx context.Context, s *session, in *groupDeletion) (*plan, error) {
-	kafka, err := s.kafka(ctx)
+	planner, err := s.groups(ctx)
 	if err != nil {
 		return nil, err
 	}
-	g, err := kafka.Group(ctx, in.Group)
+	deletion, err := planner.PlanDeletion(ctx, in.Group)
 	if err != nil {
 		return nil, err
 	}
-	if err := g.Inactive(); err != nil {
-		return nil, err
-	}
-	p := &plan{}
-	p.Question, p.Destructive = kafkaclient.DeleteQuestion(g.ID), true
+	g := deletion.Groups[0]
+	p := render(&deletion.Review, deletion.Question)
+	p.Destructive = true
 	for _, at := range g.Partitions { // an offset commit after the preview shows that the group is still in use
 		p.facts = append(p.facts, at.Topic, at.Partition, at.Offset)
 	}
 	p.apply = func(ctx context.Context) (string, error) {
-		return "Group " + g.ID + " was deleted.", kafka.DeleteGroup(ctx, g.ID)
+		return "Group " + g.ID + " was deleted.", planner.Kafka.DeleteGroup(ctx, g.ID)
 	}
 	return p, nil
 }
@@ -140,27 +148,21 @@ func alterGroup(ctx context.Context, s *session, in *groupChange) (*plan, error)
 	if err != nil {
 		return nil, err
 	}
-	if err := groupadmin.Validate(in.Group, groupconfig.ParseConfig(in.Config), in.Unset); err != nil {
-		return nil, err
-	}
-	change, err := kafka.PlanGroupConfig(ctx, in.Group, in.Config, in.Unset)
+	change, err := groupadmin.PlanConfig(ctx, groupadmin.OverKafka(kafka), in.Group, in.Config, in.Unset)
 	if err != nil {
 		return nil, err
 	}
 	if len(change.Keys) == 0 {
 		return nil, errors.New("there is nothing to change: set or remove a config key")
 	}
-	p := &plan{}
-	p.Question = strings.TrimSpace(change.Loss + " Change the config of group " + in.Group + "?")
-	p.Destructive = change.Loss != ""
-	p.Warnings = change.Warnings
+	p := render(&change.Review, "Change the config of group "+in.Group+"?")
 	p.Table = [][]string{{"Setting", "Now", "New"}}
 	for _, key := range change.Keys {
 		p.Table = append(p.Table, []string{key.Name, key.Value, *cmp.Or(key.NewValue, new("default"))})
 	}
-	p.facts = []any{p.Table, p.Warnings}
+	p.facts = append(p.facts, p.Table, p.Warnings)
 	p.apply = func(ctx context.Context) (string, error) {
-		return "The config of group " + in.Group + " was changed.", kafka.ApplyGroupConfig(ctx, change)
+		return "The config of group " + in.Group + " was changed.", groupadmin.ApplyConfigs(ctx, groupadmin.OverKafka(kafka), change)
 	}
 	return p, nil
 }

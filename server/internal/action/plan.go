@@ -7,6 +7,9 @@ import (
 	"encoding/binary"
 	"encoding/json"
 	"fmt"
+	"slices"
+
+	"github.com/cpnode/cpnode/admin/review"
 )
 
 // Request is the body of an action.
@@ -51,6 +54,18 @@ type plan struct {
 	// offsets are the offsets that apply commits. The end of a partition moves, so a confirmation restores the previewed offsets.
 	offsets []int64
 	apply   func(context.Context) (done string, _ error)
+}
+
+// render returns the plan that shows a review and asks a question. The caller adds the table, further facts and apply.
+func render(r *review.Review, question string) *plan {
+	p := &plan{}
+	p.Question = r.Ask(question)
+	p.Warnings = remedies.ExplainEach(r.Warnings)
+	p.Destructive = len(r.Losses) > 0
+	for _, n := range slices.Concat(r.Warnings, r.Losses) {
+		p.facts = append(p.facts, n.Code) // a text may have a count that changes while the user reads it
+	}
+	return p
 }
 
 // acceptConfirmation reports whether the plan may be applied: either the plan needs no confirmation, or the request's confirmation matches.

@@ -8,25 +8,26 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 
 	"github.com/cpnode/cpnode/admin/kafkaclient"
+	"github.com/cpnode/cpnode/admin/review"
 	"github.com/cpnode/cpnode/ops"
 )
 
 // maxMessageBytes bounds an error message. The limit is large enough to list the fields that make a schema incompatible.
 const maxMessageBytes = 4000
 
-// withoutFlags removes references to command-line flags from the errors of code that is shared with the command line.
-var withoutFlags = strings.NewReplacer(
-	"line 1: ", "",
-	": use --topic with --to", ": name a topic",
-	", or try another --compression", "",
-	" with --name", "",
-	"--unset: ", "",
-	"--config, --unset: ", "",
-)
+// remedies refer to the fields and buttons of the web UI.
+var remedies = review.Remedies{
+	review.NameInTrash:      "the page of deleted topics restores them under another name, with the permission alter on the cluster",
+	review.NameTaken:        "or restore this one under another name",
+	review.GroupTypeUnclear: "choose the type of the new group",
+	review.NoOffsets:        "name a topic",
+	review.BatchTooLarge:    "raise that in the topic's configuration",
+	review.OriginalDiffers:  "choose the dead-letter record itself instead",
+	review.AccessOff:        "an administrator turns it on with `cpnode access on`",
+}
 
 // refusal converts an error to an ops.Error, whose code determines how the web UI reacts. An ops.Error is returned unchanged. Otherwise a
-// missing permission becomes Unauthorized, any other error becomes InvalidRequest, and the message loses its references to command-line
-// flags, which the web UI does not have.
+// missing permission becomes Unauthorized, any other error becomes InvalidRequest, and the message gains its remedy.
 func refusal(err error) error {
 	if own, ok := errors.AsType[*ops.Error](err); ok {
 		return own
@@ -35,7 +36,8 @@ func refusal(err error) error {
 	if isDenial(err) {
 		code = ops.Unauthorized
 	}
-	return ops.Errorf(code, "%.*s", maxMessageBytes, withoutFlags.Replace(err.Error()))
+	message := strings.TrimPrefix(remedies.Explain(err), "line 1: ") // a produced record is the only line of its input
+	return ops.Errorf(code, "%.*s", maxMessageBytes, message)
 }
 
 // isDenial reports whether the schema registry or the broker has rejected a request for missing permissions.

@@ -1,6 +1,6 @@
 // Package action performs the changes that a user requests in the web UI.
 //
-// The package checks no permissions and writes no state itself. The package runs the command line's code as the requesting user: topics and
+// The package checks no permissions and writes no state itself. The package renders the plans of admin as the requesting user: topics and
 // ACLs go through the control plane's operations, records and groups through the node's broker, and schemas through the registry's REST
 // API. An action therefore has the same guards, quotas and audit events as the equivalent command.
 //
@@ -49,6 +49,10 @@ type Config struct {
 	Audit func(*access.Identity, access.AuditEvent)
 	// Viewer returns what a user may see and do.
 	Viewer func(*access.Identity, *console.ViewerRequest) *console.Viewer
+	// Records reads a topic's records, and DeadLetters the status of a share group's dead-letter topic. Neither checks permissions, so
+	// a plan uses them only for a topic or group that the user has described.
+	Records     func(context.Context, *console.RecordsRequest) (*console.RecordsPage, error)
+	DeadLetters func(group string) (*console.DeadLetters, error)
 	// CatchUp blocks until the node's local state includes the change that was just made.
 	CatchUp func(context.Context)
 }
@@ -154,7 +158,7 @@ func (r *Runner) Act(ctx context.Context, by *access.Identity, plane *api.Operat
 		return nil, ops.Errorf(ops.Overloaded, "this node is busy with other actions, and nothing was changed")
 	}
 	defer r.running.Release(1)
-	s := &session{config: &r.config, user: by, plane: userPlane{plane, by, r.config.Viewer}}
+	s := &session{config: &r.config, user: by, plane: userPlane{plane, by, &r.config}}
 	defer s.close()
 	return s.run(ctx, k, &request)
 }
@@ -170,13 +174,19 @@ type session struct {
 // userPlane is a topicadmin.UserPlane.
 type userPlane struct {
 	*api.Operations
-	user     *access.Identity
-	viewerOf func(*access.Identity, *console.ViewerRequest) *console.Viewer
+	user   *access.Identity
+	config *Config
 }
 
 // Viewer returns what the user may see and do, and never fails.
 func (p userPlane) Viewer(_ context.Context, r *console.ViewerRequest) (*console.Viewer, error) {
-	return p.viewerOf(p.user, r), nil
+	return p.config.Viewer(p.user, r), nil
+}
+
+// FirstOffsets searches this node's state, once that is current.
+func (p userPlane) FirstOffsets(ctx context.Context, r *console.FirstOffsetsRequest) (*console.FirstOffsets, error) {
+	p.config.CatchUp(ctx)
+	return r.Search(ctx, p.config.Records)
 }
 
 // run prepares an action. The response is the preview if the user has yet to confirm the plan, and otherwise run applies the plan.

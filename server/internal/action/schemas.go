@@ -4,13 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
-	"strings"
 
 	"github.com/twmb/franz-go/pkg/sr"
 
 	"github.com/cpnode/cpnode/admin/schemaadmin"
-	"github.com/cpnode/cpnode/registry/serde"
 )
 
 const noRegistry = "this node has no schema registry: set `schema.registry.addr`"
@@ -54,38 +51,22 @@ func registerSchema(ctx context.Context, s *session, in *newSchema) (*plan, erro
 		}
 		schema.References = append(schema.References, reference)
 	}
-	if found, err := registry.LookupSchema(ctx, in.Subject, schema); err == nil {
-		return nil, fmt.Errorf("subject %s already has this schema, as version %d with the ID %d", in.Subject, found.Version, found.ID)
-	}
-	versions, err := compatibleVersions(ctx, registry, in.Subject, schema)
+	registration, err := schemaadmin.PlanRegistration(ctx, registry.Client, in.Subject, schema)
 	if err != nil {
 		return nil, err
 	}
-	p := &plan{facts: []any{versions, schema.References}}
+	if found := registration.Existing; found != nil {
+		return nil, fmt.Errorf("subject %s already has this schema, as version %d with the ID %d", in.Subject, found.Version, found.ID)
+	}
+	latest := registration.LatestVersion
+	p := &plan{facts: []any{latest, schema.References}}
 	p.Question = fmt.Sprintf("Create subject %s with this schema?", in.Subject)
-	if len(versions) > 0 {
-		p.Question = fmt.Sprintf("The schema is compatible with %s. Register it after version %d?", in.Subject, slices.Max(versions))
+	if latest > 0 {
+		p.Question = fmt.Sprintf("The schema is compatible with %s. Register it after version %d?", in.Subject, latest)
 	}
 	p.apply = func(ctx context.Context) (string, error) {
-		// The two -1 arguments let the registry choose the ID and the version.
-		id, err := registry.RegisterSchema(ctx, in.Subject, schema, -1, -1)
+		id, err := registration.Apply(ctx, registry.Client)
 		return fmt.Sprintf("The schema was registered in %s with the ID %d.", in.Subject, id), err
 	}
 	return p, nil
-}
-
-// compatibleVersions checks that the schema can be the subject's next version, and returns the existing versions, which may be none.
-func compatibleVersions(ctx context.Context, registry *serde.Client, subject string, schema sr.Schema) ([]int, error) {
-	verdict, err := schemaadmin.Check(ctx, registry.Client, subject, schema)
-	if err != nil {
-		return nil, err
-	}
-	if !verdict.Is {
-		return nil, fmt.Errorf("the schema is not compatible with %s:\n%s", subject, strings.Join(verdict.Messages, "\n"))
-	}
-	versions, err := registry.SubjectVersions(ctx, subject)
-	if response, ok := errors.AsType[*sr.ResponseError](err); ok && response.ErrorCode == sr.ErrSubjectNotFound.Code {
-		return nil, nil
-	}
-	return versions, err
 }

@@ -63,7 +63,7 @@ export function everydayChapters({ cpnode, asShop, open, onceAllowed, actAsAda }
 
       asShop('topic consume jobs --share-group workers -n 1 --acknowledge reject --raw');
       await sees('.pairs', /Rejected1At the delivery limit0Dead-lettered0Waiting now1/);
-      await sees('.caveat', /dlq.jobs does not exist; run cpnode topic create/);
+      await sees('.caveat', /dlq.jobs does not exist; create it with/);
       await picture('group-dead-letters');
       asShop('topic create dlq.jobs --partitions 1 --config errors.deadletterqueue.group.enable=true');
       await sees('.pairs', /Dead-lettered1Waiting now0/);
@@ -86,6 +86,7 @@ export function everydayChapters({ cpnode, asShop, open, onceAllowed, actAsAda }
       await press('Resend');
       assert.equal(await dialog.getByRole('textbox').inputValue(), 'jobs');
       await picture('action-resend');
+      await dialog.getByRole('combobox').selectOption('copy');
       await preview();
       await confirm('Resend record');
       await sees('dialog [role=alert]', /Access denied.*write on topic jobs/);
@@ -95,7 +96,6 @@ export function everydayChapters({ cpnode, asShop, open, onceAllowed, actAsAda }
 
       await record('ff 00 01').locator('.line').click();
       await press('Resend');
-      await dialog.getByLabel('Send the original record').check();
       await dialog.getByLabel('To partition').fill('1');
       await preview();
       await sees('dialog [role=alert]', 'has no partition 1');

@@ -34,6 +34,7 @@ var stories = []struct {
 	newScene func(binary, dir string) scene
 }{
 	{"story.js", func(binary, dir string) scene { return newStage(binary, dir) }},
+	{"plans.js", func(binary, dir string) scene { return newStage(binary, dir) }},
 	{"search.js", newSearchScene},
 	{"figures.js", func(binary, dir string) scene { return newFiguresStage(binary, dir) }},
 }

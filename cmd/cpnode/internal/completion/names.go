@@ -12,7 +12,6 @@ import (
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/listing"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/lists"
-	"github.com/cpnode/cpnode/cmd/cpnode/internal/topicinfo"
 	"github.com/cpnode/cpnode/ops"
 )
 
@@ -52,7 +51,7 @@ var (
 	// LiveTopics leaves out the topics that were deleted.
 	LiveTopics         = topicNamesWithout(func(t ops.TopicInfo) bool { return t.DeletedAt >= 0 })
 	trashedTopicNames  = topicNamesWithout(func(t ops.TopicInfo) bool { return t.PurgeAt == 0 })
-	unmarkedTopicNames = topicNamesWithout(func(t ops.TopicInfo) bool { return !topicinfo.MayBeMarked(&t) })
+	unmarkedTopicNames = topicNamesWithout(func(t ops.TopicInfo) bool { return !topicadmin.MayBeMarked(&t) })
 )
 
 // topicNamesWithout is the source of the topics that the caller can see, except the unwanted ones.

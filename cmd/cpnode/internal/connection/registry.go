@@ -1,7 +1,6 @@
 package connection
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -11,7 +10,6 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/sr"
 
-	"github.com/cpnode/cpnode/admin/schemaadmin"
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/cli"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/guard"
@@ -63,23 +61,16 @@ func registryOfNodes(cluster api.ClientConfig) serde.Config {
 	return c
 }
 
-// WarnOfMissingSubjects prints [schemaadmin.ValidationWarnings] and [schemaadmin.TableFormatWarnings]. It asks the nodes'
-// registry, since the brokers use that one.
-func (s *Session) WarnOfMissingSubjects(ctx context.Context, topic string, have, change map[string]string) {
-	var registry *serde.Client
-	open := func(string) (_ *sr.Client, err error) {
-		if registry == nil {
-			if registry, err = serde.New(registryOfNodes(s.config)); err != nil {
-				return nil, err
-			}
+// nodesRegistry is a [schemaadmin.RegistryFor]. It returns the nodes' registry, since the brokers use that one.
+func (s *Session) nodesRegistry(string) (*sr.Client, error) {
+	if s.registry == nil {
+		registry, err := serde.New(registryOfNodes(s.config))
+		if err != nil {
+			return nil, err
 		}
-		return registry.Client, nil
+		s.registry = registry
 	}
-	output.WarnOfEach(s.Cmd, schemaadmin.ValidationWarnings(ctx, open, topic, have, change))
-	output.WarnOfEach(s.Cmd, schemaadmin.TableFormatWarnings(ctx, open, topic, have, change))
-	if registry != nil {
-		registry.Close()
-	}
+	return s.registry.Client, nil
 }
 
 // ErrOnlyKafka is why a command that was given only Kafka's address finds no registry.

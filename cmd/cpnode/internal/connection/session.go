@@ -3,12 +3,16 @@ package connection
 import (
 	"context"
 	"encoding/json"
+	"fmt"
+	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/cpnode/cpnode/admin/topicadmin"
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/api/wire"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/output"
+	"github.com/cpnode/cpnode/registry/serde"
 )
 
 // Session is a command under way, with its client.
@@ -17,7 +21,8 @@ type Session struct {
 	Cmd   *cobra.Command
 	Flags *Flags
 
-	config api.ClientConfig // of Client
+	config   api.ClientConfig // of Client
+	registry *serde.Client    // nil before the first call of nodesRegistry
 }
 
 // action is what a command does with a cluster.
@@ -45,7 +50,29 @@ func (f *Flags) Run(cmd *cobra.Command, args []string, act action) error {
 		return err
 	}
 	defer client.Close()
-	return act(cmd.Context(), &Session{client, cmd, f, config}, args)
+	s := &Session{Client: client, Cmd: cmd, Flags: f, config: config}
+	defer s.closeRegistry()
+	return act(cmd.Context(), s, args)
+}
+
+func (s *Session) closeRegistry() {
+	if s.registry != nil {
+		s.registry.Close()
+	}
+}
+
+// TopicPlanner returns a planner that waits for the user's mutation quota, as a Kafka client does. It reports the first wait, and each
+// later one that is long.
+func (s *Session) TopicPlanner() *topicadmin.Planner {
+	const longWait = 10 * time.Second
+	hasWaited := false
+	onThrottle := func(wait time.Duration) {
+		if !hasWaited || wait >= longWait {
+			fmt.Fprintf(s.Cmd.ErrOrStderr(), "waiting %s for the quota controller_mutation_rate\n", wait.Round(time.Millisecond))
+		}
+		hasWaited = true
+	}
+	return &topicadmin.Planner{Plane: s.Client, Registry: s.nodesRegistry, OnThrottle: onThrottle}
 }
 
 // Print writes an answer as the API does, or what text prints.
@@ -80,5 +107,5 @@ func OwnSession(cmd *cobra.Command, dataDir string, fallback api.ClientConfig) (
 	}
 	f.Endpoints = c.Endpoints
 	client, err := api.NewClient(c)
-	return &Session{client, cmd, f, c}, err
+	return &Session{Client: client, Cmd: cmd, Flags: f, config: c}, err
 }

@@ -86,7 +86,7 @@ func ReadFile(path string, from io.Reader) (*File, error) {
 	if err := d.parse(data, filepath.Dir(path)); err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
-	d.Doubts = lists.Map(wideningValues(data), func(doubt string) string { return path + ": " + doubt })
+	d.Doubts = lists.Map(d.Doubts, func(doubt string) string { return path + ": " + doubt })
 	return d, nil
 }
 
@@ -94,9 +94,11 @@ func (d *File) parse(data []byte, dir string) error {
 	if len(data) > maxDeclarationBytes {
 		return fmt.Errorf("is larger than %s", output.Size(maxDeclarationBytes))
 	}
-	if err := config.DecodeYAML(data, d); err != nil {
+	var written writtenItems
+	if err := config.DecodeYAML(data, d, &written); err != nil {
 		return err
 	}
+	d.Doubts = written.wideningValues()
 	if d.isEmpty() {
 		return errors.New("declares no topics, groups, users, acls or quotas")
 	}
@@ -144,19 +146,22 @@ func (d *File) CheckPrune(kinds []string) error {
 	return nil
 }
 
+// writtenItems has the sections in which an empty key differs from what it seems to mean, as they are written.
+type writtenItems struct {
+	ACLs   []map[string]any `yaml:"acls"`
+	Quotas []map[string]any `yaml:"quotas"`
+}
+
 // wideningValues finds keys that are written without a value, as a template does with an unset variable. Such a key
 // counts as absent, so its item applies to more than it seems to.
-func wideningValues(data []byte) (doubts []string) {
-	var sections map[string]any
-	_ = config.DecodeYAML(data, &sections) // it was accepted as a declaration
+func (w *writtenItems) wideningValues() (doubts []string) {
+	sections := map[string][]map[string]any{"acls": w.ACLs, "quotas": w.Quotas}
 	for _, c := range []struct{ section, key, effect string }{
 		{"acls", "host", "the ACLs apply to all hosts"},
 		{"quotas", "user", "the quota applies to the client id, for all users"},
 		{"quotas", "client_id", "the quota applies to the user, for all client ids"},
 	} {
-		items, _ := sections[c.section].([]any)
-		for i, item := range items {
-			fields, _ := item.(map[string]any)
+		for i, fields := range sections[c.section] {
 			if value, written := fields[c.key]; written && (value == nil || value == "") {
 				doubts = append(doubts, fmt.Sprintf("%s, item %d: %s is empty, so %s", c.section, i+1, c.key, c.effect))
 			}

@@ -5,7 +5,6 @@ import (
 	"strconv"
 
 	"github.com/cpnode/cpnode/admin/topicadmin"
-	"github.com/cpnode/cpnode/ops"
 )
 
 // Topic is an item of the section topics.
@@ -17,9 +16,6 @@ type Topic struct {
 }
 
 func (t *Topic) resolve() (string, error) {
-	if illegal := ops.CheckTopicName(t.Name); illegal != nil {
-		return "", fmt.Errorf("%s: %q", illegal.Message, t.Name)
-	}
 	if t.Partitions != "" {
 		n, err := strconv.ParseInt(t.Partitions, 10, 32)
 		if err != nil || n < 1 {
@@ -33,10 +29,10 @@ func (t *Topic) resolve() (string, error) {
 			return "", fmt.Errorf("config: %s has no value; give it one, or remove the key to leave it unchanged", key)
 		}
 	}
-	return t.Name, (&ops.CreateTopicsRequest{Topics: []ops.CreateTopic{t.AsNew()}}).Validate(ops.DefaultLimits())
+	return t.Name, new(t.Request()).Validate()
 }
 
-// AsNew is the request for a topic that does not exist yet.
-func (t *Topic) AsNew() ops.CreateTopic {
-	return ops.CreateTopic{TopicName: t.Name, NumPartitions: max(t.PartitionCount, 1), Config: t.Config}
+// Request is the declared state of the topic.
+func (t *Topic) Request() topicadmin.Request {
+	return topicadmin.Request{Name: t.Name, Partitions: t.PartitionCount, Config: t.Config}
 }

@@ -31,11 +31,12 @@ func Spelled(operations []access.Operation) string {
 	return strings.ToLower(strings.Join(lists.Strings(operations), ", "))
 }
 
+var withoutSeparators = strings.NewReplacer("_", "", "-", "", " ", "")
+
 // OperationOf takes ClusterAction, cluster-action and CLUSTER_ACTION alike.
 func OperationOf(word, resourceType string) (string, error) {
-	bare := strings.NewReplacer("_", "", "-", "", " ", "")
 	for _, o := range acladmin.OperationsOn[resourceType] {
-		if strings.EqualFold(bare.Replace(word), bare.Replace(string(o))) {
+		if strings.EqualFold(withoutSeparators.Replace(word), withoutSeparators.Replace(string(o))) {
 			return string(o), nil
 		}
 	}

@@ -5,9 +5,9 @@ import (
 	"encoding/json"
 	"io"
 	"net/http"
-	"slices"
 	"strings"
 
+	"github.com/cpnode/cpnode/admin/acladmin"
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/connection"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/output"
@@ -17,35 +17,23 @@ import (
 // maxSessionBytes bounds the response that names the caller.
 const maxSessionBytes = 256 << 10
 
-// Caller is who a command is logged in as.
-type Caller struct {
-	User   string   `json:"user"`   // its principal
-	Groups []string `json:"groups"` // of its OAuth token
-}
-
-// IsNamedBy reports whether an ACL is for the caller itself, or for one of its groups.
-func (c *Caller) IsNamedBy(acl ops.ACL) bool {
-	group, isGroup := strings.CutPrefix(acl.Principal, ops.GroupPrefix)
-	return acl.Principal == c.User || (isGroup && slices.Contains(c.Groups, group))
-}
-
 // CallerOf is who a command is logged in as; zero for nobody, and for the owner of a data directory. Only a
 // node knows whom a token or a certificate stands for.
-func CallerOf(ctx context.Context, s *connection.Session) Caller {
+func CallerOf(ctx context.Context, s *connection.Session) acladmin.Caller {
 	c, err := s.Flags.ClientConfig(0)
 	switch {
 	case err != nil || s.Flags.Login.DataDir != "":
-		return Caller{}
+		return acladmin.Caller{}
 	case c.User != "":
-		return Caller{User: PrincipalOf(c.User)}
+		return acladmin.Caller{User: PrincipalOf(c.User)}
 	case c.Token == "" && s.Flags.TLS.Cert == "":
-		return Caller{}
+		return acladmin.Caller{}
 	}
 	for _, endpoint := range c.Endpoints {
 		switch caller := callerAt(ctx, c, endpoint); caller.User {
 		case "":
 		case PrincipalOf(ops.AnonymousName):
-			return Caller{}
+			return acladmin.Caller{}
 		default:
 			return caller
 		}
@@ -53,16 +41,16 @@ func CallerOf(ctx context.Context, s *connection.Session) Caller {
 	if ctx.Err() == nil {
 		output.Warn(s.Cmd, "no node reported which user this command is logged in as, so it may remove that user's own permissions")
 	}
-	return Caller{}
+	return acladmin.Caller{}
 }
 
 // callerAt is zero if the node does not say.
-func callerAt(ctx context.Context, c api.ClientConfig, endpoint string) Caller {
+func callerAt(ctx context.Context, c api.ClientConfig, endpoint string) acladmin.Caller {
 	ctx, cancel := context.WithTimeout(ctx, connection.IdentityPatience)
 	defer cancel()
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, strings.TrimRight(endpoint, "/")+"/session", http.NoBody)
 	if err != nil {
-		return Caller{}
+		return acladmin.Caller{}
 	}
 	if c.Token != "" {
 		request.Header.Set("Authorization", "Bearer "+c.Token)
@@ -70,10 +58,15 @@ func callerAt(ctx context.Context, c api.ClientConfig, endpoint string) Caller {
 	transport := &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: c.TLS.Clone(), DisableKeepAlives: true}
 	response, err := transport.RoundTrip(request) // which follows no redirect with the token
 	if err != nil {
-		return Caller{}
+		return acladmin.Caller{}
 	}
 	defer response.Body.Close()
-	var body Caller
+	var body acladmin.Caller
 	_ = json.NewDecoder(io.LimitReader(response.Body, maxSessionBytes)).Decode(&body) // an error leaves it empty
 	return body
+}
+
+// ACLPlanner returns the planner of a command's changes of ACLs.
+func ACLPlanner(s *connection.Session) *acladmin.Planner {
+	return &acladmin.Planner{Plane: s.Client, Caller: func(ctx context.Context) acladmin.Caller { return CallerOf(ctx, s) }}
 }

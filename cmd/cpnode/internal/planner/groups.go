@@ -6,11 +6,12 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/cpnode/cpnode/admin/groupadmin"
+	"github.com/cpnode/cpnode/admin/kafkaclient"
 	"github.com/cpnode/cpnode/api"
-	"github.com/cpnode/cpnode/api/console"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/declaration"
-	"github.com/cpnode/cpnode/cmd/cpnode/internal/listing"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/output"
+	"github.com/cpnode/cpnode/cmd/cpnode/internal/remedy"
 	"github.com/cpnode/cpnode/internal/kafka/groupconfig"
 	"github.com/cpnode/cpnode/ops"
 )
@@ -22,36 +23,60 @@ func (p *plan) planGroups(ctx context.Context) error {
 	if p.want.Groups == nil {
 		return nil
 	}
-	remaining, err := p.listGroupConfigs(ctx)
+	configs, err := groupadmin.LoadConfigs(ctx, p.Client, p.plannedTopicConfigs())
 	if err != nil {
 		return err
 	}
+	declared := map[string]map[string]string{}
+	var ids []string
 	for _, want := range p.want.Groups {
-		if err := p.planGroup(ctx, want, remaining[want.Name]); err != nil {
-			return fmt.Errorf("group %s: %w", want.Name, err)
-		}
-		delete(remaining, want.Name)
+		declared[want.Name] = want.Config
+		ids = append(ids, want.Name)
 	}
-	if !p.prunes("groups") || len(remaining) == 0 {
-		return nil
+	pruned, err := p.prunedGroups(ctx, configs.Configs, declared)
+	if err != nil {
+		return err
+	}
+	var changes []*groupadmin.ConfigChange
+	for _, id := range append(ids, pruned...) {
+		set, isDeclared := declared[id]
+		var unset []string
+		if !isDeclared {
+			unset = slices.Collect(maps.Keys(configs.Configs[id]))
+		}
+		change, err := groupadmin.PlanConfig(ctx, configs, id, set, unset)
+		if err != nil {
+			return fmt.Errorf("group %s: %w", id, err)
+		}
+		if len(change.Keys) > 0 {
+			changes = append(changes, change)
+		}
+	}
+	p.addGroupConfigs(ctx, configs, changes)
+	return nil
+}
+
+// prunedGroups returns the ids of the undeclared groups whose configs the plan deletes, and records those that it keeps.
+func (p *plan) prunedGroups(ctx context.Context, have, declared map[string]map[string]string) (pruned []string, _ error) {
+	if !p.prunes("groups") {
+		return nil, nil
+	}
+	undeclared := slices.DeleteFunc(slices.Sorted(maps.Keys(have)), func(id string) bool { return declared[id] != nil })
+	if len(undeclared) == 0 {
+		return nil, nil
 	}
 	migrating, err := p.migratingGroups(ctx)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	for _, id := range slices.Sorted(maps.Keys(remaining)) {
+	for _, id := range undeclared {
 		if migrating[id] {
 			p.keep(groupConfigKind, id, "a migration copies this config until the group has moved here")
-			continue
+		} else {
+			pruned = append(pruned, id)
 		}
-		config := remaining[id]
-		if config[groupconfig.DeadLetterTopic.Name] != "" {
-			output.Warn(p.Cmd, groupconfig.DeadLetterLoss(id))
-		}
-		request := &ops.PutGroupConfigRequest{GroupID: id, Unset: slices.Sorted(maps.Keys(config))}
-		p.addGroupConfig(ctx, actionDelete, request, groupconfig.Pairs(config))
 	}
-	return nil
+	return pruned, nil
 }
 
 // migratingGroups returns the ids of the groups whose configs a migration still copies. If such a config were pruned, the migration would
@@ -71,86 +96,57 @@ func (p *plan) migratingGroups(ctx context.Context) (map[string]bool, error) {
 	return migrating, nil
 }
 
-// listGroupConfigs returns the configs of all groups that have one, by group id.
-func (p *plan) listGroupConfigs(ctx context.Context) (map[string]map[string]string, error) {
-	configs := map[string]map[string]string{}
-	for request := (&ops.ListGroupConfigsRequest{Limit: listing.PageRows}); ; {
-		page, err := p.ListGroupConfigs(ctx, request)
-		if err != nil {
-			return nil, err
+// plannedTopicConfigs returns a function that gives the config which a topic has after the plan. It describes each topic at most once.
+func (p *plan) plannedTopicConfigs() func(context.Context, string) (map[string]string, error) {
+	declared := map[string]*declaration.Topic{}
+	for i, t := range p.want.Topics {
+		declared[t.Name] = &p.want.Topics[i]
+	}
+	described := map[string]*ops.DescribeTopicResponse{}
+	return func(ctx context.Context, name string) (map[string]string, error) {
+		if described[name] == nil {
+			t, err := p.DescribeTopic(ctx, &ops.DescribeTopicRequest{TopicName: name})
+			if err != nil {
+				return nil, err
+			}
+			described[name] = t
 		}
-		for _, g := range page.Groups {
-			configs[g.GroupID] = g.Config
-			request.After = g.GroupID
+		config := map[string]string{}
+		maps.Copy(config, described[name].Config)
+		switch {
+		case declared[name] != nil:
+			maps.Copy(config, declared[name].Config)
+		case described[name].Error != ops.None || p.prunes("topics"):
+			return nil, kafkaclient.ErrNoTopic
 		}
-		if !page.More {
-			return configs, nil
-		}
+		return config, nil
 	}
 }
 
-func (p *plan) planGroup(ctx context.Context, want declaration.Group, have map[string]string) error {
-	request := &ops.PutGroupConfigRequest{GroupID: want.Name, Config: map[string]string{}}
-	var details []string
-	for _, key := range slices.Sorted(maps.Keys(want.Config)) {
-		value := want.Config[key]
-		switch old, isSet := have[key]; {
-		case !isSet:
-			details = append(details, key+"="+value)
-		case old != value:
-			details = append(details, fmt.Sprintf("%s %s -> %s", key, output.OrDash(old), value))
-		default:
-			continue
-		}
-		request.Config[key] = value
+// addGroupConfigs adds one step for all groups that change.
+func (p *plan) addGroupConfigs(ctx context.Context, configs groupadmin.ConfigStore, changes []*groupadmin.ConfigChange) {
+	var lines []plannedChange
+	for _, c := range changes {
+		remedy.Warn(p.Cmd, slices.Concat(c.Warnings, c.Losses))
+		action, details := describeGroupChange(c)
+		lines = append(lines, plannedChange{action, groupConfigKind, c.Group, details, func() bool { return c.Applied }})
 	}
-	if len(details) == 0 {
-		return nil
-	}
-	// put-group-config does not know the brokers' bounds, so a value beyond them would be stored and then ignored.
-	err := p.CheckGroupConfig(ctx, &console.GroupConfigCheck{Current: have, Set: request.Config})
-	if ops.HasCode(err, ops.InvalidRequest) {
-		return err
-	}
-	if err != nil {
-		output.Warn(p.Cmd, fmt.Sprintf("the config of group %s was not checked against the brokers' bounds: %v", want.Name, err))
-	}
-	p.warnOfDeadLetterTopic(ctx, want.Name, request.Config[groupconfig.DeadLetterTopic.Name])
-	action := actionUpdate
-	if len(have) == 0 {
-		action = actionCreate
-	}
-	p.addGroupConfig(ctx, action, request, details)
-	return nil
+	p.addBatch(lines, func() error { return groupadmin.ApplyConfigs(ctx, configs, changes...) })
 }
 
-// warnOfDeadLetterTopic checks the topic as it will be after the plan. An empty name is no topic.
-func (p *plan) warnOfDeadLetterTopic(ctx context.Context, group, topic string) {
-	if topic == "" {
-		return
+func describeGroupChange(c *groupadmin.ConfigChange) (action string, details []string) {
+	if c.Keys[0].NewValue == nil { // only a prune unsets keys
+		return actionDelete, groupconfig.Pairs(c.Before)
 	}
-	described, err := p.DescribeTopic(ctx, &ops.DescribeTopicRequest{TopicName: topic})
-	if err != nil {
-		output.Warn(p.Cmd, fmt.Sprintf("the dead-letter topic of group %s was not checked: %v", group, err))
-		return
-	}
-	exists := described.Error == ops.None && !p.prunes("topics")
-	config := map[string]string{}
-	maps.Copy(config, described.Config)
-	for _, declared := range p.want.Topics {
-		if declared.Name == topic {
-			exists = true
-			maps.Copy(config, declared.Config)
+	for _, k := range c.Keys {
+		if old, isSet := c.Before[k.Name]; isSet {
+			details = append(details, fmt.Sprintf("%s %s -> %s", k.Name, output.OrDash(old), *k.NewValue))
+		} else {
+			details = append(details, k.Name+"="+*k.NewValue)
 		}
 	}
-	if problem := groupconfig.DeadLetterTopicProblem(topic, exists, config); problem != "" {
-		output.WarnOfEach(p.Cmd, []string{"group " + group + ": " + groupconfig.WaitWarning(problem)})
+	if len(c.Before) == 0 {
+		return actionCreate, details
 	}
-}
-
-func (p *plan) addGroupConfig(ctx context.Context, action string, request *ops.PutGroupConfigRequest, details []string) {
-	p.add(action, groupConfigKind, request.GroupID, details, func() error {
-		_, err := p.PutGroupConfig(ctx, request)
-		return err
-	})
+	return actionUpdate, details
 }

@@ -6,11 +6,12 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/cpnode/cpnode/admin/acladmin"
+	"github.com/cpnode/cpnode/admin/topicadmin"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/connection"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/declaration"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/guard"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/output"
-	"github.com/cpnode/cpnode/cmd/cpnode/internal/permission"
 )
 
 // Options are the flags of apply that shape a plan.
@@ -26,10 +27,10 @@ type Options struct {
 
 // Apply plans all changes, shows them, and then makes them.
 func Apply(ctx context.Context, s *connection.Session, want *declaration.File, options Options) error {
-	p := &plan{Session: s, Options: options, want: want, changes: []plannedChange{}}
+	p := &plan{Session: s, Options: options, want: want, topics: s.TopicPlanner()}
 	// Permissions go last: the caller may be changing its own.
-	steps := []func(context.Context) error{p.findLogins, p.planTopics, p.planGroups, p.planQuotas, p.planUsers, p.planACLs, p.planLogin}
-	for _, plan := range steps {
+	parts := []func(context.Context) error{p.findLogins, p.planTopics, p.planGroups, p.planQuotas, p.planUsers, p.planACLs, p.planLogin}
+	for _, plan := range parts {
 		if err := plan(ctx); err != nil {
 			return fmt.Errorf("%w; %w", err, guard.ErrUnchanged)
 		}
@@ -51,6 +52,13 @@ type plannedChange struct {
 	Kind    string   `json:"kind"`
 	Name    string   `json:"name"`
 	Details []string `json:"details,omitempty"`
+	// applied reports whether the change was made, after its step has failed. It is nil for a change that is a step of its own.
+	applied func() bool
+}
+
+// step makes one change, or several that share their requests.
+type step struct {
+	changes []plannedChange
 	run     func() error
 }
 
@@ -63,34 +71,46 @@ type plan struct {
 	*connection.Session
 	Options
 	want         *declaration.File
-	changes      []plannedChange
-	ownUser      []plannedChange // made last, because a new password ends the caller's login
-	demoted      []string        // administrators that become users
-	demotions    []plannedChange // made once their successors exist: a token does not tell which user the caller is
-	shortened    []string        // the configs that would keep fewer records
+	topics       *topicadmin.Planner
+	steps        []step
+	ownUser      []step   // made last, because a new password ends the caller's login
+	demoted      []string // administrators that become users
+	demotions    []step   // made once their successors exist: a token does not tell which user the caller is
+	shortened    []string // the configs that would keep fewer records
 	kept         []keptItem
-	brokerLogins map[string]bool   // principals; only with --prune users or acls
-	ownLogin     permission.Caller // likewise; the caller, unless that needs no ACLs
-	deletedUsers []string          // as principals
+	brokerLogins map[string]bool // principals; only with --prune users or acls
+	ownLogin     acladmin.Caller // likewise; the caller, unless that needs no ACLs
+	deletedUsers []string        // as principals
 }
 
 func (p *plan) add(action, kind, name string, details []string, run func() error) {
-	change := plannedChange{action, kind, name, details, run}
+	change := step{[]plannedChange{{Action: action, Kind: kind, Name: name, Details: details}}, run}
 	switch {
 	case kind == "user" && name == p.Flags.Login.User:
 		p.ownUser = append(p.ownUser, change)
 	case kind == "user" && slices.Contains(p.demoted, name):
 		p.demotions = append(p.demotions, change)
 	default:
-		p.changes = append(p.changes, change)
+		p.steps = append(p.steps, change)
+	}
+}
+
+// addBatch adds changes that one call of run makes.
+func (p *plan) addBatch(changes []plannedChange, run func() error) {
+	if len(changes) > 0 {
+		p.steps = append(p.steps, step{changes, run})
 	}
 }
 
 func (p *plan) prunes(kind string) bool { return slices.Contains(p.Prune, kind) }
 
 func (p *plan) execute() error {
-	p.changes = append(p.changes, slices.Concat(p.demotions, p.ownUser)...)
-	if err := p.show(); err != nil || len(p.changes) == 0 {
+	p.steps = slices.Concat(p.steps, p.demotions, p.ownUser)
+	changes := []plannedChange{}
+	for _, s := range p.steps {
+		changes = append(changes, s.changes...)
+	}
+	if err := p.show(changes); err != nil || len(changes) == 0 {
 		return err
 	}
 	if len(p.shortened) > 0 && !p.Shorten {
@@ -101,22 +121,35 @@ func (p *plan) execute() error {
 		fmt.Fprintln(p.Cmd.ErrOrStderr(), "dry run: nothing was changed")
 		return nil
 	}
-	deletes := slices.ContainsFunc(p.changes, func(c plannedChange) bool { return c.Action == actionDelete })
+	deletes := slices.ContainsFunc(changes, func(c plannedChange) bool { return c.Action == actionDelete })
 	if err := guard.Confirm(p.Cmd, p.Yes || !deletes, "Apply these changes, deletions included?"); err != nil {
 		return err
 	}
-	for i, c := range p.changes {
-		if err := c.run(); err != nil {
-			err = fmt.Errorf("%s %s %s failed after %d of %d changes: %w", c.Action, c.Kind, c.Name, i, len(p.changes), err)
-			return guard.Unfinished(err)
-		}
+	if err := runSteps(p.steps, len(changes)); err != nil {
+		return guard.Unfinished(err)
 	}
-	fmt.Fprintln(p.Cmd.ErrOrStderr(), "applied "+output.Counted(len(p.changes), "change"))
+	fmt.Fprintln(p.Cmd.ErrOrStderr(), "applied "+output.Counted(len(changes), "change"))
 	return nil
 }
 
-func (p *plan) show() error {
-	plan := map[string]any{"changes": p.changes}
+// runSteps stops at the first failure, and reports the first change that was not made.
+func runSteps(steps []step, total int) error {
+	done := 0
+	for _, s := range steps {
+		err := s.run()
+		done += len(s.changes)
+		if err == nil {
+			continue
+		}
+		failed := slices.DeleteFunc(s.changes, func(c plannedChange) bool { return c.applied != nil && c.applied() })
+		c := failed[0]
+		return fmt.Errorf("%s %s %s failed after %d of %d changes: %w", c.Action, c.Kind, c.Name, done-len(failed), total, err)
+	}
+	return nil
+}
+
+func (p *plan) show(changes []plannedChange) error {
+	plan := map[string]any{"changes": changes}
 	if len(p.kept) > 0 {
 		plan["kept"] = p.kept
 	}
@@ -124,10 +157,10 @@ func (p *plan) show() error {
 		output.Warn(p.Cmd, item.String())
 	}
 	return p.Flags.Output.Print(p.Cmd, plan, func(out *output.Printer) {
-		for _, c := range p.changes {
+		for _, c := range changes {
 			out.Line(c.String())
 		}
-		if len(p.changes) == 0 {
+		if len(changes) == 0 {
 			out.Line("no changes")
 		}
 	})

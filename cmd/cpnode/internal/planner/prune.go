@@ -11,10 +11,9 @@ import (
 	"github.com/cpnode/cpnode/admin/acladmin"
 	"github.com/cpnode/cpnode/admin/topicadmin"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/cli"
-	"github.com/cpnode/cpnode/cmd/cpnode/internal/output"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/permission"
+	"github.com/cpnode/cpnode/cmd/cpnode/internal/remedy"
 	"github.com/cpnode/cpnode/internal/base/safetext"
-	"github.com/cpnode/cpnode/internal/kafka/topicconfig"
 	"github.com/cpnode/cpnode/internal/kafka/topicname"
 	"github.com/cpnode/cpnode/ops"
 )
@@ -46,7 +45,9 @@ func (k keptItem) String() string {
 
 func (p *plan) findLogins(ctx context.Context) (err error) {
 	if p.prunes("users") || p.prunes("acls") {
-		p.ownLogin = permission.LimitedCaller(ctx, p.Session)
+		if caller := permission.CallerOf(ctx, p.Session); caller.IsLimited(ctx, p.Client) {
+			p.ownLogin = caller
+		}
 		p.brokerLogins, err = acladmin.BrokerPrincipals(ctx, p.Client)
 	}
 	return err
@@ -60,22 +61,18 @@ const (
 // keepsForCaller reports whether the next apply may need an ACL of the caller's user that the file lacks. It does not if the
 // file lets the caller change ACLs, since the caller can then get the others back.
 func (p *plan) keepsForCaller(acl ops.ACL, declared []ops.ACL) bool {
-	return acl.Principal == p.ownLogin.User && acl.Permission == ops.Allow && !slices.ContainsFunc(declared, p.letsCallerChangeACLs)
+	return acl.Principal == p.ownLogin.User && acl.Permission == ops.Allow && !slices.ContainsFunc(declared, p.ownLogin.MayChangeACLsBy)
 }
 
 // keepsForCallersGroup is keepsForCaller for the ACL of a group. Others are in that group too, so it keeps only the
 // permission to change ACLs, and only if the caller's user lacks it.
 func (p *plan) keepsForCallersGroup(acl ops.ACL, have, declared []ops.ACL) bool {
-	if !acl.NamesGroup() || !p.letsCallerChangeACLs(acl) || slices.ContainsFunc(declared, p.letsCallerChangeACLs) {
+	if !acl.NamesGroup() || !p.ownLogin.MayChangeACLsBy(acl) || slices.ContainsFunc(declared, p.ownLogin.MayChangeACLsBy) {
 		return false
 	}
 	return !slices.ContainsFunc(have, func(a ops.ACL) bool {
-		return !a.NamesGroup() && a.Host == ops.Wildcard && p.letsCallerChangeACLs(a)
+		return !a.NamesGroup() && a.Host == ops.Wildcard && p.ownLogin.MayChangeACLsBy(a)
 	})
-}
-
-func (p *plan) letsCallerChangeACLs(acl ops.ACL) bool {
-	return p.ownLogin.IsNamedBy(acl) && acl.Permission == ops.Allow && acladmin.GovernsACLs(acl)
 }
 
 // keepsForBrokers reports whether to keep an ACL that brokers may need. A group that is allowed all is one of
@@ -84,29 +81,8 @@ func (p *plan) keepsForBrokers(acl ops.ACL, have, declared []ops.ACL) bool {
 	marksBrokers := func(a ops.ACL) bool {
 		return a.Principal == acl.Principal && acladmin.AllowsOnCluster(a, access.ClusterAction)
 	}
-	return p.brokersMayNeed(acl, declared) && (!acl.NamesGroup() || slices.ContainsFunc(have, marksBrokers))
-}
-
-// warnIfGroupOfBrokers precedes the deletion of an ACL.
-func (p *plan) warnIfGroupOfBrokers(acl ops.ACL, declared []ops.ACL) {
-	if acl.NamesGroup() && acladmin.AllowsOnCluster(acl, access.All) && p.brokersMayNeed(acl, declared) {
-		output.Warn(p.Cmd, fmt.Sprintf("%s loses all permissions on the cluster: if stateless brokers authenticate with its OAuth "+
-			"tokens, declare cluster-action and alter for it, or they stop serving", acl.Principal))
-	}
-}
-
-// brokersMayNeed reports whether brokers may need an ACL that the file lacks. They do not if the file gives their
-// principal the same permissions in another form.
-func (p *plan) brokersMayNeed(acl ops.ACL, declared []ops.ACL) bool {
-	if !p.brokerLogins[acl.Principal] || !acladmin.NeededByBrokers(acl) {
-		return false
-	}
-	declares := func(operation access.Operation) bool {
-		return slices.ContainsFunc(declared, func(a ops.ACL) bool {
-			return a.Principal == acl.Principal && acladmin.AllowsOnCluster(a, operation, access.All)
-		})
-	}
-	return !declares(access.ClusterAction) || !declares(access.Alter)
+	mayBeNeeded := p.brokerLogins[acl.Principal] && acladmin.BrokersMayNeed(acl, declared)
+	return mayBeNeeded && (!acl.NamesGroup() || slices.ContainsFunc(have, marksBrokers))
 }
 
 func (p *plan) pruneTopics(ctx context.Context, all []ops.TopicInfo) error {
@@ -115,6 +91,7 @@ func (p *plan) pruneTopics(ctx context.Context, all []ops.TopicInfo) error {
 		declared[t.Name] = true
 	}
 	ofConnect := ConnectTopics(all)
+	var pruned []ops.TopicInfo
 	for _, t := range all {
 		switch name := t.TopicName; {
 		case declared[name] || t.DeletedAt >= 0 || strings.HasPrefix(name, "__") || name == topicname.Schemas:
@@ -127,25 +104,22 @@ func (p *plan) pruneTopics(ctx context.Context, all []ops.TopicInfo) error {
 		case mirrorMakerTopic.MatchString(name) || strings.HasPrefix(name, "_confluent"):
 			p.keep("topic", name, "it is named like an internal topic of MirrorMaker or ksqlDB")
 		default:
-			if err := p.pruneTopic(ctx, t); err != nil {
-				return err
-			}
+			pruned = append(pruned, t)
 		}
 	}
-	return nil
+	return p.addPrunedTopics(ctx, pruned)
 }
 
-func (p *plan) pruneTopic(ctx context.Context, t ops.TopicInfo) error {
-	outlook, err := topicadmin.DeletionOutlook(ctx, p.Client, t.TopicID, false)
-	if err != nil {
-		return err
+func (p *plan) addPrunedTopics(ctx context.Context, topics []ops.TopicInfo) error {
+	deletions, err := p.topics.PlanDeletions(ctx, topicadmin.Prune, topics...)
+	var lines []plannedChange
+	for _, d := range deletions {
+		remedy.Warn(p.Cmd, d.Warnings)
+		applied := func() bool { return d.Applied }
+		lines = append(lines, plannedChange{actionDelete, "topic", d.Topic.TopicName, []string{d.Outlook}, applied})
 	}
-	if _, isSet := t.Config[topicconfig.TableEnable.Name]; isSet {
-		warnings, _ := topicadmin.TableStaysWarnings(ctx, p.Client, &t, outlook)
-		output.WarnOfEach(p.Cmd, warnings)
-	}
-	p.add(actionDelete, "topic", t.TopicName, []string{outlook}, func() error { return topicadmin.Prune(ctx, p.Client, t.TopicID) })
-	return nil
+	p.addBatch(lines, func() error { return p.topics.Delete(ctx, deletions...) })
+	return err
 }
 
 // ConnectTopics finds the topics in which Connect keeps configs, offsets and status. Its users choose the names, so

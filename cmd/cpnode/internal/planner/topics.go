@@ -3,13 +3,12 @@ package planner
 import (
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 
+	"github.com/cpnode/cpnode/admin/review"
 	"github.com/cpnode/cpnode/admin/topicadmin"
-	"github.com/cpnode/cpnode/cmd/cpnode/internal/declaration"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/output"
-	"github.com/cpnode/cpnode/cmd/cpnode/internal/topicinfo"
+	"github.com/cpnode/cpnode/cmd/cpnode/internal/remedy"
 	"github.com/cpnode/cpnode/ops"
 )
 
@@ -21,12 +20,24 @@ func (p *plan) planTopics(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	trash := topicadmin.InTrash(all)
-	for _, want := range p.want.Topics {
-		if err := p.planTopic(ctx, want, trash); err != nil {
-			return fmt.Errorf("topic %s: %w", want.Name, err)
+	p.topics.UseListing(all)
+	live := make(map[string]*ops.TopicInfo, len(all))
+	for i := range all {
+		if all[i].DeletedAt < 0 {
+			live[all[i].TopicName] = &all[i]
 		}
 	}
+	var changes []*topicadmin.Change
+	for _, want := range p.want.Topics {
+		change, err := p.planTopic(ctx, want.Request(), live[want.Name])
+		if err != nil {
+			return err
+		}
+		if change != nil {
+			changes = append(changes, change)
+		}
+	}
+	p.addTopics(ctx, changes)
 	if p.prunes("topics") {
 		return p.pruneTopics(ctx, all)
 	}
@@ -46,92 +57,100 @@ func (p *plan) listTopics(ctx context.Context) ([]ops.TopicInfo, error) {
 	return all.Topics, nil
 }
 
-// planTopic gives a new topic a new ID, so that its config cannot land on one of that name that was created meanwhile.
-func (p *plan) planTopic(ctx context.Context, want declaration.Topic, trash []ops.TopicInfo) error {
-	topic := want.AsNew()
-	have, err := topicinfo.Present(ctx, p.Client, &topic, "")
-	if err != nil {
-		return err
-	}
-	if have != nil {
-		err := p.planAlter(ctx, want, &have.TopicInfo)
-		if err != nil && p.AtStartup {
-			p.warnOfConflict(want.Name, err)
-			return nil
+// planTopic takes nil for a topic that does not exist. It returns nil for a conflict that AtStartup tolerates.
+func (p *plan) planTopic(ctx context.Context, want topicadmin.Request, have *ops.TopicInfo) (_ *topicadmin.Change, err error) {
+	if have == nil {
+		if have, err = p.planRestore(ctx, want.Name); err != nil {
+			return nil, inTopic(want.Name, err)
 		}
-		return err
 	}
-	if restored, err := p.planDeletedTopic(ctx, want, trash); err != nil || restored {
-		return err
+	if have == nil {
+		return p.planNewTopic(ctx, want)
 	}
-	details := []string{output.Counted(int(topic.NumPartitions), "partition")}
-	for _, key := range slices.Sorted(maps.Keys(want.Config)) {
-		details = append(details, key+"="+want.Config[key])
+	change, err := p.topics.PlanAlter(ctx, have, want)
+	if review.HasCode(err, review.FewerPartitions) && p.AtStartup {
+		p.warnOfConflict(err)
+		want.Partitions = 0 // the declared config still applies
+		change, err = p.topics.PlanAlter(ctx, have, want)
 	}
-	p.WarnOfMissingSubjects(ctx, want.Name, nil, topic.Config)
-	p.addTopic(ctx, actionCreate, topic, details)
-	return nil
+	if err != nil && p.AtStartup {
+		p.warnOfConflict(inTopic(want.Name, err))
+		return nil, nil
+	}
+	return change, inTopic(want.Name, err)
 }
 
-func (p *plan) warnOfConflict(topic string, conflict error) {
-	output.Warn(p.Cmd, fmt.Sprintf("topic %s: %v; update its declaration, or delete the topic and restart", topic, conflict))
+func (p *plan) planNewTopic(ctx context.Context, want topicadmin.Request) (*topicadmin.Change, error) {
+	want.Partitions = max(want.Partitions, 1)
+	change, err := p.topics.PlanCreate(ctx, want)
+	if err == nil && p.IfDeleted == IfDeletedCreate { // the flag already accepts an empty topic
+		change.Warnings = slices.DeleteFunc(change.Warnings, func(n review.Notice) bool { return n.Code == review.NameInTrash })
+	}
+	return change, inTopic(want.Name, err)
 }
 
-func (p *plan) planAlter(ctx context.Context, want declaration.Topic, have *ops.TopicInfo) error {
-	change := ops.CreateTopic{TopicID: have.TopicID, TopicName: want.Name, Config: map[string]string{}}
-	var details []string
-	switch n := int64(want.PartitionCount); {
-	case n > have.Partitions:
-		change.NumPartitions = want.PartitionCount
-		output.WarnOfEach(p.Cmd, topicadmin.MovedKeysWarnings(have))
-		details = append(details, fmt.Sprintf("partitions %d -> %d", have.Partitions, n))
-	case n > 0 && n < have.Partitions:
-		conflict := fmt.Errorf("has %d partitions, not %d, and none can be removed", have.Partitions, n)
-		if !p.AtStartup {
-			return conflict
-		}
-		p.warnOfConflict(want.Name, conflict) // the declared config still applies
+// inTopic makes an error name its topic, and the remedy in the file.
+func inTopic(name string, err error) error {
+	switch {
+	case err == nil, review.HasCode(err, review.FewerPartitions):
+		return err
+	case review.HasCode(err, review.FixedKey):
+		return fmt.Errorf("topic %s: %w; remove the key", name, err)
 	}
-	for _, key := range slices.Sorted(maps.Keys(want.Config)) {
-		from, to := topicadmin.Setting(have.Config, key), want.Config[key]
-		fixed := ops.TopicConfigKeys()[key].Fixed
-		if _, set := have.Config[key]; from == to && (set || fixed) {
+	return fmt.Errorf("topic %s: %w", name, err)
+}
+
+func (p *plan) warnOfConflict(conflict error) {
+	output.Warn(p.Cmd, conflict.Error()+"; update its declaration, or delete the topic and restart")
+}
+
+// addTopics adds one step for all topics that change.
+func (p *plan) addTopics(ctx context.Context, all []*topicadmin.Change) {
+	var changes []*topicadmin.Change
+	var lines []plannedChange
+	for _, c := range all {
+		action, details := describeTopicChange(c)
+		if len(details) == 0 {
 			continue
 		}
-		if fixed {
-			return fmt.Errorf("%s of an existing topic cannot be changed from %s; remove the key", key, from)
+		remedy.Warn(p.Cmd, slices.Concat(c.Warnings, c.Losses))
+		for _, k := range c.Keys {
+			if c.Before != nil && k.KeepsLess() {
+				p.shortened = append(p.shortened, k.Name+" of "+c.Topic.TopicName)
+			}
 		}
-		change.Config[key] = to
-		detail := fmt.Sprintf("%s %s -> %s", key, output.OrDash(from), to)
-		if from == to {
-			detail = fmt.Sprintf("%s %s (default) -> %s", key, output.OrDash(from), to)
-		}
-		details = append(details, detail)
-		if topicadmin.KeepsLess(key, from, to) {
-			p.shortened = append(p.shortened, key+" of "+want.Name)
-		}
+		changes = append(changes, c)
+		lines = append(lines, plannedChange{action, "topic", c.Topic.TopicName, details, func() bool { return c.Applied }})
 	}
-	if err := topicadmin.CheckSchemasTopic(have, change); err != nil {
-		return err
-	}
-	p.WarnOfMissingSubjects(ctx, want.Name, have.Config, change.Config)
-	output.WarnOfEach(p.Cmd, topicadmin.TableChangeWarnings(ctx, p.Client, have, change.Config))
-	if len(details) > 0 {
-		p.addTopic(ctx, actionUpdate, change, details)
-	}
-	return nil
-}
-
-func (p *plan) addTopic(ctx context.Context, action string, topic ops.CreateTopic, details []string) {
-	output.WarnOfEach(p.Cmd, topicadmin.InertWarnings(topic.Config))
-	output.WarnOfEach(p.Cmd, topicadmin.TableErasureWarnings(ctx, p.Client, topic.TopicName, topic.Config))
-	foreseen := topicadmin.TableNameWarnings(ctx, p.Client, topic.TopicName, topic.Config)
-	output.WarnOfEach(p.Cmd, foreseen)
-	p.add(action, "topic", topic.TopicName, details, func() error {
-		_, err := topicadmin.Create(ctx, p.Client, topic)
-		if err == nil && len(foreseen) == 0 { // an earlier change of this plan may have taken the name
-			output.WarnOfEach(p.Cmd, topicadmin.TableNameWarnings(ctx, p.Client, topic.TopicName, topic.Config))
+	p.addBatch(lines, func() error {
+		err := p.topics.Apply(ctx, changes...)
+		for _, c := range changes {
+			remedy.Warn(p.Cmd, c.FollowUps)
 		}
 		return err
 	})
+}
+
+// describeTopicChange returns no details for a topic that already has its declared state.
+func describeTopicChange(c *topicadmin.Change) (action string, details []string) {
+	if c.Before == nil {
+		details = append(details, output.Counted(int(c.Topic.NumPartitions), "partition"))
+		for _, k := range c.Keys {
+			details = append(details, k.Name+"="+k.To)
+		}
+		return actionCreate, details
+	}
+	if c.Grows() {
+		details = append(details, fmt.Sprintf("partitions %d -> %d", c.Before.Partitions, c.Topic.NumPartitions))
+	}
+	for _, k := range c.Keys {
+		switch {
+		case k.Unchanged:
+		case k.From == k.To:
+			details = append(details, fmt.Sprintf("%s %s (default) -> %s", k.Name, output.OrDash(k.From), k.To))
+		default:
+			details = append(details, fmt.Sprintf("%s %s -> %s", k.Name, output.OrDash(k.From), k.To))
+		}
+	}
+	return actionUpdate, details
 }

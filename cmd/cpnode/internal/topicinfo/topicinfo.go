@@ -7,11 +7,9 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/cpnode/cpnode/admin/topicadmin"
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/cli"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/output"
-	"github.com/cpnode/cpnode/internal/kafka/topicconfig"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 	"github.com/cpnode/cpnode/tables"
@@ -27,32 +25,6 @@ func Refused(what string, code ops.Code) error {
 
 // TableName is the name of a table with its namespace.
 func TableName(t *ops.TableInfo) string { return tables.Namespace + "." + t.Name }
-
-// Present gives topic its id: the one that was given, else that of the topic of this name, else a new one. It
-// returns the topic as it is, nil if there is none yet.
-func Present(ctx context.Context, client *api.Client, topic *ops.CreateTopic, given string) (*ops.DescribeTopicResponse, error) {
-	r := &ops.DescribeTopicRequest{TopicName: topic.TopicName}
-	if given != "" {
-		id, err := store.ParseTopicID(given)
-		if err != nil {
-			return nil, cli.Usagef("--id: %w", err)
-		}
-		r, topic.TopicID = &ops.DescribeTopicRequest{TopicID: id}, id
-	}
-	known, err := client.DescribeTopic(ctx, r)
-	switch {
-	case errors.Is(err, &ops.Error{Code: ops.Unauthorized}): // who may create a topic need not be allowed to describe it
-	case err != nil:
-		return nil, err
-	case known.Error == ops.None:
-		topic.TopicID = known.TopicID
-		return known, nil
-	}
-	if given == "" {
-		topic.TopicID = topicadmin.NewID()
-	}
-	return nil, nil
-}
 
 // ErrNoTopic is wrapped by Describe for a topic that does not exist.
 var ErrNoTopic = errors.New(string(ops.UnknownTopicOrPartition))
@@ -70,12 +42,6 @@ func Describe(ctx context.Context, client *api.Client, nameOrID string) (*ops.De
 		return nil, fmt.Errorf("topic %s: %w; `%s topic list` lists the topics", nameOrID, ErrNoTopic, cli.Program)
 	}
 	return topic, Refused("topic "+nameOrID, topic.Error)
-}
-
-// MayBeMarked reports whether a topic has the policy and lacks the mark, and its records are cpnode's to rewrite.
-func MayBeMarked(t *ops.TopicInfo) bool {
-	return t.CompactedSince == 0 && t.DeletedAt < 0 && ops.HasCleanupPolicy(t.Config, "compact") &&
-		!topicconfig.RemoteStorageEnable.Of(t.Config) && t.Origin != store.OriginClassic.String()
 }
 
 // PositionHelp explains positions, for the help of the commands that take one.

@@ -43,7 +43,7 @@ func accessStatusCommand() *cobra.Command {
 
 var accessIs = map[bool]string{
 	true:  "access is on: all listeners require authentication",
-	false: acladmin.AccessIsOff,
+	false: "access is off: on loopback and with --insecure, unauthenticated clients have full access",
 }
 
 func printStrangers(p *output.Printer, status *api.AccessStatusResponse) {

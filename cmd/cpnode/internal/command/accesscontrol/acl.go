@@ -18,6 +18,7 @@ import (
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/guard"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/output"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/permission"
+	"github.com/cpnode/cpnode/cmd/cpnode/internal/remedy"
 	"github.com/cpnode/cpnode/ops"
 )
 
@@ -49,26 +50,44 @@ registry subjects.`,
 		if err != nil {
 			return err
 		}
-		if err := permission.CheckPatterns(s, acls, func(ops.ACL) bool { return true }); err != nil {
-			return err
-		}
 		if s.Cmd.Flags().Changed("host") && said.Host == "" {
 			output.Warn(s.Cmd, "--host is empty, so the ACLs apply to all hosts")
 		}
-		permission.WarnIfOwnPermission(ctx, s, acls, ops.Deny)
-		answer, err := s.CreateAcls(ctx, &ops.CreateAclsRequest{ACLs: acls})
-		if err != nil {
-			return err
-		}
-		if answer.Created > 0 {
-			permission.WarnOfUnknownPrincipals(ctx, s, acls, nil)
-			permission.WarnOfDeniedAdministrators(ctx, s, acls, nil)
-		}
-		if answer.Error == ops.None {
-			output.WarnOfEach(s.Cmd, acladmin.AccessOffWarnings(ctx, s.Client, acls))
-		}
-		return printChange(s, answer, fmt.Sprintf("ACLs added: %d, already present: %d", answer.Created, int64(len(acls))-answer.Created))
+		return addACLs(ctx, s, acls)
 	})
+}
+
+// addACLs takes the ACLs of one principal.
+func addACLs(ctx context.Context, s *connection.Session, acls []ops.ACL) error {
+	if err := acladmin.Validate(acls, "USER"); err != nil {
+		return cli.Usage(err)
+	}
+	request := acladmin.Request{Add: acls}
+	switch present, err := s.DescribeAcls(ctx, &ops.DescribeAclsRequest{Principal: acls[0].Principal}); {
+	case err == nil:
+		request.Present = present.ACLs
+	case !ops.HasCode(err, ops.Unauthorized): // the denial of the change itself reports the permission that the user needs
+		return err
+	}
+	planner := permission.ACLPlanner(s)
+	change, err := planner.Plan(ctx, request)
+	if err != nil {
+		return err
+	}
+	remedy.Warn(s.Cmd, change.Warnings)
+	if err := applyACLs(ctx, planner, change); err != nil {
+		return err
+	}
+	response := &ops.CreateAclsResponse{AccessChange: change.Result, Created: int64(change.Added)}
+	return printChange(s, response, fmt.Sprintf("ACLs added: %d, already present: %d", change.Added, len(acls)-change.Added))
+}
+
+func applyACLs(ctx context.Context, planner *acladmin.Planner, change *acladmin.Change) error {
+	err := planner.Apply(ctx, change)
+	if done := change.Added + change.Removed; err != nil && done > 0 {
+		return guard.Unfinished(fmt.Errorf("after %d of %d ACLs: %w", done, len(change.Add)+len(change.Remove), err))
+	}
+	return err
 }
 
 func aclListCommand() *cobra.Command {
@@ -117,19 +136,7 @@ func aclDeleteCommand() *cobra.Command {
 		if err != nil || len(acls) == 0 {
 			return cmp.Or(err, errors.New("no matching ACL; see "+cli.Program+" acl list"))
 		}
-		printACLs(&output.Printer{Out: s.Cmd.ErrOrStderr()}, acls)
-		if slices.ContainsFunc(acls, acladmin.NeededByBrokers) {
-			warnIfBrokerLogin(ctx, s, args[0])
-		}
-		permission.WarnIfOwnPermission(ctx, s, acls, ops.Allow)
-		if err := guard.Confirm(s.Cmd, *yes, "Delete these ACLs?"); err != nil {
-			return err
-		}
-		answer, err := deleteACLs(ctx, s.Client, acls)
-		if err != nil {
-			return err
-		}
-		return printChange(s, answer, fmt.Sprintf("ACLs deleted: %d", answer.Deleted))
+		return deleteACLs(ctx, s, acls, *yes)
 	})
 }
 
@@ -144,21 +151,23 @@ func findACLs(ctx context.Context, client *api.Client, filters []ops.DescribeAcl
 	}), nil
 }
 
-// deleteACLs takes any number. Denials go last, so that nobody gains a right on the way.
-func deleteACLs(ctx context.Context, client *api.Client, acls []ops.ACL) (*ops.DeleteAclsResponse, error) {
-	slices.SortStableFunc(acls, func(a, b ops.ACL) int { return cmp.Compare(a.Permission, b.Permission) })
-	total := &ops.DeleteAclsResponse{}
-	for some := range slices.Chunk(acls, ops.ACLsPerRequest) {
-		answer, err := client.DeleteAcls(ctx, &ops.DeleteAclsRequest{ACLs: some})
-		if err != nil && total.Deleted > 0 {
-			return nil, guard.Unfinished(fmt.Errorf("after %d of %d ACLs: %w", total.Deleted, len(acls), err))
-		}
-		if err != nil {
-			return nil, err
-		}
-		total.AccessChange, total.Deleted = answer.AccessChange, total.Deleted+answer.Deleted
+// deleteACLs takes ACLs that exist.
+func deleteACLs(ctx context.Context, s *connection.Session, acls []ops.ACL, yes bool) error {
+	planner := permission.ACLPlanner(s)
+	change, err := planner.Plan(ctx, acladmin.Request{Present: acls, Remove: acls})
+	if err != nil {
+		return err
 	}
-	return total, nil
+	printACLs(&output.Printer{Out: s.Cmd.ErrOrStderr()}, change.Remove)
+	remedy.Warn(s.Cmd, change.Warnings)
+	if err := guard.Confirm(s.Cmd, yes, "Delete these ACLs?"); err != nil {
+		return err
+	}
+	if err := applyACLs(ctx, planner, change); err != nil {
+		return err
+	}
+	response := &ops.DeleteAclsResponse{AccessChange: change.Result, Deleted: int64(change.Removed)}
+	return printChange(s, response, fmt.Sprintf("ACLs deleted: %d", change.Removed))
 }
 
 func printACLs(p *output.Printer, acls []ops.ACL) {

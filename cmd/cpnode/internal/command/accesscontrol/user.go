@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/cpnode/cpnode/access"
+	"github.com/cpnode/cpnode/admin/acladmin"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/cli"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/connection"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/guard"
@@ -151,7 +152,7 @@ func deleteUser(ctx context.Context, s *connection.Session, name string) error {
 	if err := printChange(s, answer, name+" was deleted"); err != nil {
 		return err
 	}
-	if _, err := deleteACLs(ctx, s.Client, allowed.ACLs); err != nil {
+	if err := permission.ACLPlanner(s).Apply(ctx, &acladmin.Change{Remove: allowed.ACLs}); err != nil {
 		return guard.Unfinished(fmt.Errorf("its ACLs remain; remove them with %s acl delete %s: %w",
 			cli.Program, name, connection.ExplainNoAnswer(err)))
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/guard"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/lists"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/output"
+	"github.com/cpnode/cpnode/cmd/cpnode/internal/remedy"
 	"github.com/cpnode/cpnode/internal/kafka/groupconfig"
 )
 
@@ -44,6 +45,7 @@ the keys. Requires the permission describe_configs on the group.`,
 			settings = slices.DeleteFunc(settings, func(k kafkaclient.GroupSetting) bool {
 				return !*all && k.Source != kafkaclient.SourceGroup
 			})
+			markNoEffect(ctx, s, args[0], settings)
 			return s.Print(groupConfig{args[0], settings}, func(p *output.Printer) {
 				for _, k := range settings {
 					p.Row(k.Name, output.OrDash(k.Value), k.Source)
@@ -53,6 +55,25 @@ the keys. Requires the permission describe_configs on the group.`,
 		})
 	}
 	return c
+}
+
+// markNoEffect sets NoEffect in the keys that a group sets in vain, and warns of each.
+func markNoEffect(ctx context.Context, s *connection.KafkaSession, id string, settings []kafkaclient.GroupSetting) {
+	if len(kafkaclient.OwnConfig(settings)) == 0 {
+		return
+	}
+	groupType, err := s.GroupType(ctx, id)
+	if err != nil {
+		output.Warn(s.Cmd, "whether the keys apply to the type of the group was not checked: "+err.Error())
+	}
+	for i, setting := range settings {
+		if key := groupconfig.Find(setting.Name); key != nil && setting.Source == kafkaclient.SourceGroup {
+			settings[i].NoEffect = key.NoEffect(groupType)
+		}
+		if settings[i].NoEffect != "" {
+			output.Warn(s.Cmd, setting.Name+" has no effect: "+settings[i].NoEffect)
+		}
+	}
 }
 
 func alterCommand() *cobra.Command {
@@ -82,11 +103,11 @@ confirmation. Requires the permission alter_configs on the group.`,
 		if len(*set)+len(*unset) == 0 {
 			return cli.Usagef("specify --config KEY=VALUE or --unset KEY")
 		}
-		if err := groupadmin.Validate(args[0], groupconfig.ParseConfig(*set), *unset); err != nil {
-			return cli.Usage(err)
+		if err := groupadmin.Validate(args[0], *set, *unset); err != nil {
+			return err
 		}
 		return f.Run(cmd, func(ctx context.Context, s *connection.KafkaSession) error {
-			plan, err := s.PlanGroupConfig(ctx, args[0], *set, *unset)
+			plan, err := groupadmin.PlanConfig(ctx, groupadmin.OverKafka(s.Client), args[0], *set, *unset)
 			if err != nil {
 				return err
 			}
@@ -96,22 +117,22 @@ confirmation. Requires the permission alter_configs on the group.`,
 	return c
 }
 
-func alterGroup(ctx context.Context, s *connection.KafkaSession, plan *kafkaclient.GroupConfigChange, dryRun, yes bool) error {
-	output.WarnOfEach(s.Cmd, plan.Warnings)
+func alterGroup(ctx context.Context, s *connection.KafkaSession, plan *groupadmin.ConfigChange, dryRun, yes bool) error {
+	remedy.Warn(s.Cmd, plan.Warnings)
+	if dryRun || yes {
+		remedy.Warn(s.Cmd, plan.Losses)
+	}
 	outcome := "group " + plan.Group + " was updated"
 	switch {
 	case len(plan.Keys) == 0:
 		outcome = "group " + plan.Group + " already has this config"
 	case dryRun:
 		outcome = dryRunOutcome
-		if plan.Loss != "" {
-			output.Warn(s.Cmd, plan.Loss)
-		}
 	default:
-		if err := guard.Confirm(s.Cmd, yes || plan.Loss == "", plan.Loss+" Continue?"); err != nil {
+		if err := guard.Confirm(s.Cmd, yes || len(plan.Losses) == 0, plan.Ask("Continue?")); err != nil {
 			return err
 		}
-		if err := s.ApplyGroupConfig(ctx, plan); err != nil {
+		if err := groupadmin.ApplyConfigs(ctx, groupadmin.OverKafka(s.Client), plan); err != nil {
 			return err
 		}
 	}

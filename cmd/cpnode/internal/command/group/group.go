@@ -18,6 +18,7 @@ import (
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/guard"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/lists"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/output"
+	"github.com/cpnode/cpnode/cmd/cpnode/internal/remedy"
 )
 
 // Command returns `cpnode group`.
@@ -193,12 +194,12 @@ that auto.offset.reset selects. Requires the permission delete on each group.`,
 
 // deleteGroups deletes none if one of them is missing or has members.
 func deleteGroups(ctx context.Context, s *connection.KafkaSession, ids []string, yes bool) (failed error) {
-	for _, id := range ids {
-		if err := s.CheckDeletable(ctx, id); err != nil {
-			return err
-		}
+	plan, err := newPlanner(s).PlanDeletion(ctx, ids...)
+	if err != nil {
+		return err
 	}
-	if err := guard.Confirm(s.Cmd, yes, kafkaclient.DeleteQuestion(ids...)); err != nil {
+	remedy.Warn(s.Cmd, plan.Warnings)
+	if err := guard.Confirm(s.Cmd, yes, plan.Question); err != nil {
 		return err
 	}
 	done := deletedGroups{[]string{}}

@@ -12,6 +12,7 @@ import (
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/connection"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/guard"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/output"
+	"github.com/cpnode/cpnode/cmd/cpnode/internal/remedy"
 )
 
 func copyOffsetsCommand() *cobra.Command {
@@ -20,7 +21,8 @@ func copyOffsetsCommand() *cobra.Command {
 		Short: "Copy a group's committed offsets to another group",
 		Long: `Shows the new offsets of the target group, asks for confirmation, and commits them.
 The target must have no members, and keeps its offsets in other partitions. A target
-that does not exist is created, as a share group if the source is a share group.
+that does not exist is created with the type that its config implies, or else with
+the type of the source.
 Configs are not copied, and neither are offsets in topics that are in the trash.
 Requires the permission describe on the source, and read on the target and the topics.`,
 		Example: `  cpnode group copy-offsets billing billing-v2
@@ -35,7 +37,7 @@ Requires the permission describe on the source, and read on the target and the t
 	c.ValidArgsFunction = f.Completion((*kafkaclient.Client).GroupIDs, 2)
 	cli.CompleteFlagWith(c, "topic", f.Completion((*kafkaclient.Client).TopicNames, 3))
 	c.RunE = func(cmd *cobra.Command, args []string) (err error) {
-		o := kafkaclient.CopyOptions{Source: args[0], Target: args[1], Warn: func(text string) { output.Warn(cmd, text) }}
+		o := kafkaclient.CopyOptions{Source: args[0], Target: args[1]}
 		if o.Source == o.Target {
 			return cli.Usagef("SOURCE and TARGET are the same group")
 		}
@@ -49,7 +51,7 @@ Requires the permission describe on the source, and read on the target and the t
 			if len(o.Topics) == 0 {
 				o.Trashed = trashedTopics(ctx, s)
 			}
-			plan, err := s.PlanCopy(ctx, o)
+			plan, err := newPlanner(s).PlanCopy(ctx, o)
 			if err != nil {
 				return err
 			}
@@ -104,7 +106,7 @@ on the topic.`,
 			return cli.Usagef("--topic: is required; `%s group delete` deletes a whole group", cli.Program)
 		}
 		return f.Run(cmd, func(ctx context.Context, s *connection.KafkaSession) error {
-			plan, err := s.PlanOffsetDeletion(ctx, args[0], topics)
+			plan, err := newPlanner(s).PlanOffsetDeletion(ctx, args[0], topics)
 			if err != nil {
 				return err
 			}
@@ -120,6 +122,7 @@ on the topic.`,
 }
 
 func deleteOffsets(ctx context.Context, s *connection.KafkaSession, plan *kafkaclient.OffsetDeletion, dryRun, yes bool) error {
+	remedy.Warn(s.Cmd, plan.Warnings)
 	err := showPlan(s, !dryRun && !yes, func(p *output.Printer) {
 		for _, at := range plan.Partitions {
 			p.Row(at.Topic, at.Partition, at.Offset)

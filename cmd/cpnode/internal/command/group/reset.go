@@ -2,6 +2,7 @@ package group
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strconv"
 	"strings"
@@ -9,11 +10,14 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/cpnode/cpnode/admin/groupadmin"
 	"github.com/cpnode/cpnode/admin/kafkaclient"
+	"github.com/cpnode/cpnode/api/console"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/cli"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/connection"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/guard"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/output"
+	"github.com/cpnode/cpnode/cmd/cpnode/internal/remedy"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/topicinfo"
 )
 
@@ -25,9 +29,10 @@ func resetCommand() *cobra.Command {
 		Short:      "Move a group's committed offsets",
 		Long: `Shows the new offsets, asks for confirmation, and commits them. The group must have
 no members. The reset covers all partitions of the topics in which the group has
-committed offsets. With --topic, the command creates the group if necessary.
-Requires the permission read on the group and the topics. Resetting a share group
-also clears its acknowledgements and delivery counts.
+committed offsets. With --topic, the command creates the group if necessary, as a
+share group if its config has the keys of one. Requires the permission read on the
+group and the topics. Resetting a share group also clears its acknowledgements and
+delivery counts, and drops its waiting dead-letter records.
 
 ` + topicinfo.PositionHelp,
 		Example: `  cpnode group reset billing --to start
@@ -39,13 +44,16 @@ also clears its acknowledgements and delivery counts.
 	to := c.Flags().String("to", "", "position to move to")
 	c.Flags().Int64Var(&o.ShiftBy, "shift-by", 0, "move the committed offsets by this many records instead; may be negative")
 	topics := c.Flags().StringArrayP("topic", "t", nil, "only this topic, or its partitions: orders:0,2; may be repeated")
-	c.Flags().BoolVar(&o.Share, "share", false, "create a share group, if the group does not exist")
+	share := c.Flags().Bool("share", false, "create a share group, if the group does not exist; --share=false creates a consumer group")
 	dryRun := c.Flags().Bool("dry-run", false, "show the change without making it")
 	c.ValidArgsFunction = f.Completion((*kafkaclient.Client).GroupIDs, 1)
 	cli.CompleteFlagWith(c, "topic", f.Completion((*kafkaclient.Client).TopicNames, 2))
 	cli.CompleteWords(c, "to", "start", "end")
 	c.RunE = func(cmd *cobra.Command, args []string) (err error) {
-		o.Group, o.Warn = args[0], func(text string) { output.Warn(cmd, text) }
+		o.Group = args[0]
+		if cmd.Flags().Changed("share") {
+			o.Share = share
+		}
 		if (*to == "") == (o.ShiftBy == 0) {
 			return cli.Usagef("specify one of --to and --shift-by, such as --to start")
 		}
@@ -86,8 +94,23 @@ func parseTopicPartitions(items []string) (map[string][]int32, error) {
 	return topics, nil
 }
 
+// newPlanner returns a planner that reads the status of dead-letter records from a node, if the command knows one.
+func newPlanner(s *connection.KafkaSession) *groupadmin.Planner {
+	deadLetters := func(ctx context.Context, id string) (*console.DeadLetters, error) {
+		if !newSource(ctx, s).hasNode {
+			return nil, errors.New("that requires --endpoints, with the same credentials as for Kafka")
+		}
+		g, err := s.HTTP.VisibleGroup(ctx, id)
+		if err != nil {
+			return nil, connection.ExplainNoAnswer(err)
+		}
+		return g.DeadLetters, nil
+	}
+	return &groupadmin.Planner{Kafka: s.Client, DeadLetters: deadLetters}
+}
+
 func resetGroup(ctx context.Context, s *connection.KafkaSession, o kafkaclient.ResetOptions, dryRun, yes bool) error {
-	plan, err := s.PlanReset(ctx, o)
+	plan, err := newPlanner(s).PlanReset(ctx, o)
 	if err != nil {
 		return err
 	}
@@ -98,6 +121,7 @@ const dryRunOutcome = "dry run: nothing was changed"
 
 // applyReset shows, confirms and commits new offsets. allTopics means that the user has named no topics.
 func applyReset(ctx context.Context, s *connection.KafkaSession, plan *kafkaclient.Reset, allTopics, dryRun, yes bool) error {
+	remedy.Warn(s.Cmd, plan.Warnings)
 	mayBePartial := allTopics && newSource(ctx, s).mayHideTopics()
 	err := showPlan(s, !dryRun && !yes, func(p *output.Printer) {
 		if mayBePartial {

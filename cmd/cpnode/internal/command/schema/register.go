@@ -93,7 +93,11 @@ permission write on the topic.
 		if err != nil {
 			return err
 		}
-		if _, err := s.RegisterSchema(ctx, args[0], schema, -1, -1); err != nil {
+		plan, err := schemaadmin.PlanRegistration(ctx, s.Client.Client, args[0], schema)
+		if err != nil {
+			return err
+		}
+		if _, err := plan.Apply(ctx, s.Client.Client); err != nil {
 			return err
 		}
 		found, err := s.LookupSchema(ctx, args[0], schema)

@@ -88,8 +88,7 @@ func declare(ctx context.Context, s *connection.Session, t *ops.TableInfo, added
 	}
 	types := topicconfig.TableColumnTypes
 	config := map[string]string{types.Name: columntypes.Merge(types.Of(t.Config), added)}
-	_, err := topicadmin.Alter(ctx, s.Client, ops.CreateTopic{TopicID: t.TopicID, TopicName: t.TopicName, Config: config}, nil)
-	return err
+	return topicadmin.Put(ctx, s.Client, ops.CreateTopic{TopicID: t.TopicID, TopicName: t.TopicName, Config: config})
 }
 
 func isRewriting(t *ops.TableInfo) bool { return t.Rewritten < t.Rewrites && t.PurgeAt == 0 }

@@ -1,23 +1,22 @@
 package topic
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"maps"
-	"slices"
 
 	"github.com/spf13/cobra"
 
+	"github.com/cpnode/cpnode/admin/review"
 	"github.com/cpnode/cpnode/admin/topicadmin"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/cli"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/connection"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/guard"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/input"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/output"
+	"github.com/cpnode/cpnode/cmd/cpnode/internal/remedy"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/topicinfo"
 	"github.com/cpnode/cpnode/ops"
-	"github.com/cpnode/cpnode/store"
 )
 
 func alterCommand() *cobra.Command {
@@ -43,106 +42,88 @@ records of a key may go to a different partition than its old records.`,
 		if len(*set) == 0 && len(*unset) == 0 && !grows {
 			return cli.Usagef("specify --config KEY=VALUE or --unset KEY, or --partitions N")
 		}
-		config, err := topicadmin.AlteredConfig(*set, *unset)
-		if err != nil {
-			return cli.Usage(err)
+		if grows && *partitions < 1 {
+			return cli.Usagef("--partitions: must be > 0, since it is the new total and none can be removed")
+		}
+		if err := topicadmin.ValidateConfig(topicadmin.ParseConfig(*set), *unset); err != nil {
+			return err
 		}
 		topic, err := topicinfo.Describe(ctx, s.Client, args[0])
 		if err != nil {
 			return err
 		}
-		if grows && int(*partitions) < len(topic.Logs) {
-			return fmt.Errorf("topic %s has %s, and none can be removed: --partitions is the new total",
-				topic.TopicName, output.Counted(len(topic.Logs), "partition"))
-		}
-		return applyAlter(ctx, s, topic,
-			ops.CreateTopic{TopicID: topic.TopicID, TopicName: topic.TopicName, NumPartitions: *partitions, Config: config}, *unset, *yes)
+		return alterTopic(ctx, s, &topic.TopicInfo, topicadmin.Request{Partitions: *partitions, Config: *set, Unset: *unset}, *yes)
 	})
 }
 
-func applyAlter(
-	ctx context.Context, s *connection.Session, topic *ops.DescribeTopicResponse, change ops.CreateTopic, unset []string, yes bool,
-) error {
-	topicadmin.RestoreDefaults(&topic.TopicInfo, change.Config, unset)
-	if err := topicadmin.CheckSchemasTopic(&topic.TopicInfo, change); err != nil {
-		return err
+func alterTopic(ctx context.Context, s *connection.Session, topic *ops.TopicInfo, request topicadmin.Request, yes bool) error {
+	planner := s.TopicPlanner()
+	change, err := planner.PlanAlter(ctx, topic, request)
+	if review.HasCode(err, review.FewerPartitions) {
+		return fmt.Errorf("%w: --partitions is the new total", err)
 	}
-	output.WarnOfEach(s.Cmd, topicadmin.GrowthWarnings(topic, change.NumPartitions))
-	if err := checkRepeatedKeys(ctx, s, topic, change.Config); err != nil {
-		return err
-	}
-	s.WarnOfMissingSubjects(ctx, topic.TopicName, topic.Config, change.Config)
-	output.WarnOfEach(s.Cmd, topicadmin.TableChangeWarnings(ctx, s.Client, &topic.TopicInfo, change.Config))
-	if err := confirmLoss(ctx, s, yes, topic, change.Config); err != nil {
-		return err
-	}
-	answer, err := topicadmin.Alter(ctx, s.Client, change, unset)
 	if err != nil {
 		return err
 	}
-	warnIfUnmarked(ctx, s, topic.TopicID, change.Config)
-	output.WarnOfEach(s.Cmd, topicadmin.TableNameWarnings(ctx, s.Client, topic.TopicName, change.Config))
-	output.WarnOfEach(s.Cmd, topicadmin.TableErasureWarnings(ctx, s.Client, topic.TopicName, change.Config))
-	if topic.Origin != store.OriginClassic.String() {
-		output.WarnOfEach(s.Cmd, topicadmin.InertWarnings(change.Config, unset...))
+	if err := checkRepeatedKeys(ctx, s, topic, request.Config); err != nil {
+		return err
 	}
-	return s.Print(answer, func(p *output.Printer) {
-		grew := int(change.NumPartitions) > len(topic.Logs)
-		if !grew && len(change.Config) == 0 {
-			p.Linef("topic %s already has %s", topic.TopicName, output.Counted(len(topic.Logs), "partition"))
-			return
+	remedy.Warn(s.Cmd, change.Warnings)
+	if err := confirmLosses(s, yes, change.Losses); err != nil {
+		return err
+	}
+	return applyChange(ctx, s, planner, change, func(p *output.Printer) { printAltered(p, change) })
+}
+
+// applyChange makes a planned change, and prints the control plane's response, or the text.
+func applyChange(
+	ctx context.Context, s *connection.Session, planner *topicadmin.Planner, change *topicadmin.Change, text func(*output.Printer),
+) error {
+	err := planner.Apply(ctx, change)
+	remedy.Warn(s.Cmd, change.FollowUps)
+	return s.Report(&ops.CreateTopicsResponse{Topics: []ops.CreatedTopic{change.Result}}, err, text)
+}
+
+func printAltered(p *output.Printer, change *topicadmin.Change) {
+	before := change.Before
+	if !change.Grows() && len(change.Keys) == 0 {
+		p.Linef("topic %s already has %s", before.TopicName, output.Counted(before.Partitions, "partition"))
+		return
+	}
+	p.Line("topic " + before.TopicName + " was updated")
+	if change.Grows() {
+		p.Linef("  %s, previously %d", output.Counted(int(change.Topic.NumPartitions), "partition"), before.Partitions)
+	}
+	for _, k := range change.Keys {
+		if _, hasDefault := before.Defaults[k.Name]; hasDefault && k.Unset {
+			p.Line("  " + k.Name + " has its default")
+		} else {
+			p.Line("  " + k.Name + "=" + k.To)
 		}
-		p.Line("topic " + topic.TopicName + " was updated")
-		if grew {
-			p.Linef("  %s, previously %d", output.Counted(int(change.NumPartitions), "partition"), len(topic.Logs))
-		}
-		for _, key := range slices.Sorted(maps.Keys(change.Config)) {
-			if _, hasDefault := topic.Defaults[key]; hasDefault && slices.Contains(unset, key) {
-				p.Line("  " + key + " has its default")
-			} else {
-				p.Line("  " + key + "=" + change.Config[key])
-			}
-		}
-	})
+	}
 }
 
 // checkRepeatedKeys rejects a key with several values if the last one deletes records, since it then selects what is deleted.
-func checkRepeatedKeys(ctx context.Context, s *connection.Session, t *ops.DescribeTopicResponse, config map[string]string) error {
+func checkRepeatedKeys(ctx context.Context, s *connection.Session, topic *ops.TopicInfo, config map[string]string) error {
 	repeated := maps.Clone(config)
 	maps.DeleteFunc(repeated, func(key, _ string) bool { return !guard.KeyIsRepeated(s.Cmd, "config", key) })
-	if len(repeated) == 0 {
-		return nil
-	}
-	_, loss, err := topicadmin.RetentionLoss(ctx, s.Client, t, repeated)
-	loss = cmp.Or(loss, topicadmin.TableLoss(t, repeated), topicadmin.CompactionLoss(t, repeated))
-	if err != nil || loss == "" {
+	change, err := s.TopicPlanner().PlanAlter(ctx, topic, topicadmin.Request{Config: repeated})
+	if err != nil || len(change.Losses) == 0 {
 		return err
 	}
-	return cli.Usagef("--config: give each key once, since the last value deletes records. %s Nothing was changed", loss)
+	return cli.Usagef("--config: give each key once, since the last value deletes records. %s", change.Ask("Nothing was changed"))
 }
 
-// confirmLoss asks before a change of config that deletes records. A script that makes compaction delete more is only
+// confirmLosses asks before a change of config that deletes records. A script that makes compaction delete more is only
 // warned: released versions did not ask it.
-func confirmLoss(ctx context.Context, s *connection.Session, yes bool, t *ops.DescribeTopicResponse, config map[string]string) error {
-	records, loss, err := topicadmin.RetentionLoss(ctx, s.Client, t, config)
-	if err != nil {
-		return err
+func confirmLosses(s *connection.Session, yes bool, losses []review.Notice) error {
+	var asked review.Review
+	for _, loss := range losses {
+		if yes || (loss.Code == review.CompactionLoss && !input.CanPrompt(s.Cmd)) {
+			output.Warn(s.Cmd, loss.Text)
+		} else {
+			asked.Losses = append(asked.Losses, loss)
+		}
 	}
-	if records > 0 {
-		loss += " "
-	}
-	if effect := topicadmin.TableLoss(t, config); effect != "" {
-		loss += effect + " "
-	}
-	switch effect := topicadmin.CompactionLoss(t, config); {
-	case effect == "":
-	case input.CanPrompt(s.Cmd):
-		loss += effect + " "
-	case !yes:
-		output.Warn(s.Cmd, effect)
-	}
-	if loss == "" {
-		return nil
-	}
-	return guard.Confirm(s.Cmd, yes, loss+"Continue?")
+	return guard.Confirm(s.Cmd, len(asked.Losses) == 0, asked.Ask("Continue?"))
 }

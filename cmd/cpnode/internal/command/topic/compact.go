@@ -3,6 +3,7 @@ package topic
 import (
 	"context"
 	"fmt"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -12,9 +13,7 @@ import (
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/guard"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/output"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/topicinfo"
-	"github.com/cpnode/cpnode/internal/kafka/topicconfig"
 	"github.com/cpnode/cpnode/ops"
-	"github.com/cpnode/cpnode/store"
 )
 
 func compactCommand() *cobra.Command {
@@ -55,12 +54,12 @@ func markForCompaction(
 			"topic %s: its cleanup.policy does not include compact; to compact it: %s topic alter %s --config cleanup.policy=compact",
 			t.TopicName, cli.Program, t.TopicName)
 	}
-	if topicinfo.MayBeMarked(&t.TopicInfo) { // else the control plane says why not
+	if topicadmin.MayBeMarked(&t.TopicInfo) { // else the control plane says why not
 		if err := guard.Confirm(s.Cmd, yes, topicadmin.CompactionEffect(t)+" Continue?"); err != nil {
 			return nil, err
 		}
 	}
-	if _, err := topicadmin.Create(ctx, s.Client, ops.CreateTopic{TopicID: t.TopicID, TopicName: t.TopicName, Compact: true}); err != nil {
+	if err := topicadmin.Put(ctx, s.Client, ops.CreateTopic{TopicID: t.TopicID, TopicName: t.TopicName, Compact: true}); err != nil {
 		return nil, err
 	}
 	return topicinfo.Describe(ctx, s.Client, t.TopicID.String())
@@ -68,13 +67,11 @@ func markForCompaction(
 
 // compactionStatus is empty for a topic without the policy.
 func compactionStatus(t *ops.DescribeTopicResponse) string {
-	switch {
-	case t.DeletedAt >= 0 || !ops.HasCleanupPolicy(t.Config, "compact"):
+	if t.DeletedAt >= 0 || !ops.HasCleanupPolicy(t.Config, "compact") {
 		return ""
-	case topicinfo.MayBeMarked(&t.TopicInfo):
-		return fmt.Sprintf("not marked for compaction, so it keeps every record; `%s topic compact %s` marks it", cli.Program, t.TopicName)
-	case t.CompactedSince == 0 || topicconfig.RemoteStorageEnable.Of(t.Config):
-		return "not compacted: it has remote.storage.enable, or partitions of other brokers"
+	}
+	if reason := topicadmin.WhyNotCompacted(&t.TopicInfo); reason != "" {
+		return strings.ReplaceAll(reason, "`cpnode ", "`"+cli.Program+" ")
 	}
 	var last, dirty int64
 	for _, l := range t.Logs {
@@ -85,15 +82,4 @@ func compactionStatus(t *ops.DescribeTopicResponse) string {
 		when = "last compacted at " + output.Time(last)
 	}
 	return fmt.Sprintf("%s; %s of %s dirty", when, output.Size(dirty), output.Size(topicadmin.ByteSize(t)))
-}
-
-// warnIfUnmarked tells somebody who has just asked for the policy that it has no effect.
-func warnIfUnmarked(ctx context.Context, s *connection.Session, id store.TopicID, config map[string]string) {
-	if !ops.HasCleanupPolicy(config, "compact") {
-		return
-	}
-	// The change has been made, and the user may lack the permission to describe the topic.
-	if t, err := s.DescribeTopic(ctx, &ops.DescribeTopicRequest{TopicID: id}); err == nil && t.Error == ops.None && t.CompactedSince == 0 {
-		fmt.Fprintf(s.Cmd.ErrOrStderr(), "note: topic %s is %s\n", output.Printable(t.TopicName), output.Printable(compactionStatus(t)))
-	}
 }

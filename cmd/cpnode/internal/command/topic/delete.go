@@ -13,6 +13,7 @@ import (
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/connection"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/guard"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/output"
+	"github.com/cpnode/cpnode/cmd/cpnode/internal/remedy"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/topicinfo"
 	"github.com/cpnode/cpnode/ops"
 )
@@ -40,19 +41,27 @@ deletion drops those rows instead, and the command states how many.`,
 		if err != nil {
 			return err
 		}
-		outlook, err := topicadmin.DeletionOutlook(ctx, s.Client, topic.TopicID, *now)
-		if err != nil {
-			return err
+		mode := topicadmin.ToTrash
+		if *now {
+			mode = topicadmin.Permanently
 		}
-		output.WarnOfEach(s.Cmd, topicadmin.SchemasWarnings(topic.TopicName))
-		tableWarnings, _ := topicadmin.TableStaysWarnings(ctx, s.Client, &topic.TopicInfo, outlook)
-		output.WarnOfEach(s.Cmd, tableWarnings)
-		if err := guard.Confirm(s.Cmd, *yes, topicadmin.DeleteQuestion(topic)+" "+outlook); err != nil {
-			return err
-		}
-		deleted, err := topicadmin.Delete(ctx, s.Client, topic.TopicID, *now)
-		return s.Report(deleted, err, func(p *output.Printer) { printDeleted(ctx, s, p, topic, deleted.PurgeAt) })
+		return deleteTopic(ctx, s, topic, mode, *yes)
 	})
+}
+
+func deleteTopic(ctx context.Context, s *connection.Session, t *ops.DescribeTopicResponse, mode topicadmin.DeletionMode, yes bool) error {
+	planner := s.TopicPlanner()
+	plans, err := planner.PlanDeletions(ctx, mode, t.TopicInfo)
+	if err != nil {
+		return err
+	}
+	plan := plans[0]
+	remedy.Warn(s.Cmd, plan.Warnings)
+	if err := guard.Confirm(s.Cmd, yes, topicadmin.DeleteQuestion(t)+" "+plan.Outlook); err != nil {
+		return err
+	}
+	err = planner.Delete(ctx, plan)
+	return s.Report(&plan.Result, err, func(p *output.Printer) { printDeleted(ctx, s, p, t, plan.Result.PurgeAt) })
 }
 
 // topicToDelete is the live topic of a name; where there is none, --now means the deleted one.

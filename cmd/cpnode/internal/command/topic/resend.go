@@ -11,6 +11,7 @@ import (
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/connection"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/guard"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/output"
+	"github.com/cpnode/cpnode/cmd/cpnode/internal/remedy"
 )
 
 // resendTimeout is how long the record may wait for its acknowledgement.
@@ -27,11 +28,13 @@ partition. In another topic, the key chooses the partition, with the Java client
 murmur2 hash. librdkafka's default hash differs, so use --to-partition for a topic
 that such producers write.
 
---original sends the record that a dead-letter record refers to. A share group's
-dead-letter record has none of the producer's headers, and may have no key and value.
+For a dead-letter record, the command sends the original record that it refers to,
+because a share group's dead-letter record has none of the producer's headers, and may
+have no key and value. If the original is deleted or may not be read, the command warns
+and sends the dead-letter record itself. --original and --copy allow only one of the two.
 
 Requires the permission read on the record's topic, and write on the target.`,
-		Example: `  cpnode topic resend dlq.jobs --partition 0 --offset 3 --original
+		Example: `  cpnode topic resend dlq.jobs --partition 0 --offset 3
   cpnode topic resend orders --partition 2 --offset 1500 --to orders-test --dry-run`,
 	}
 	f := connection.AddKafkaFlags(c)
@@ -41,8 +44,9 @@ Requires the permission read on the record's topic, and write on the target.`,
 	c.Flags().Int64Var(&o.Offset, "offset", 0, "offset of the record")
 	c.Flags().StringVar(&o.To, "to", "", "write to this `topic` instead")
 	toPartition := c.Flags().Int32("to-partition", 0, "write to this `partition` instead")
-	c.Flags().BoolVar(&o.Original, "original", false, "send the record that this dead-letter record refers to")
-	dryRun := c.Flags().Bool("dry-run", false, "show the source and the target without writing")
+	c.Flags().BoolVar(&o.Original, "original", false, "fail if the original of this dead-letter record is unavailable")
+	c.Flags().BoolVar(&o.Copy, "copy", false, "send this dead-letter record itself instead of its original")
+	dryRun := c.Flags().Bool("dry-run", false, "show the record and the target without writing")
 	c.ValidArgsFunction = f.Completion((*kafkaclient.Client).TopicNames, 1)
 	cli.CompleteFlagWith(c, "to", f.Completion((*kafkaclient.Client).TopicNames, 2))
 	c.RunE = func(cmd *cobra.Command, args []string) error {
@@ -70,7 +74,13 @@ func resend(ctx context.Context, s *connection.KafkaSession, o kafkaclient.Resen
 	if err != nil {
 		return err
 	}
-	output.WarnOfEach(s.Cmd, plan.Warnings)
+	remedy.Warn(s.Cmd, plan.Warnings)
+	if dryRun || !yes {
+		preview := output.Printer{Out: s.Cmd.ErrOrStderr()}
+		for _, row := range plan.Preview() {
+			preview.Linef("  %s: %s", row[0], row[1])
+		}
+	}
 	if dryRun {
 		return s.Print(plan, func(p *output.Printer) {
 			p.Linef("dry run: the record at %s would be resent to topic %s", plan.From, plan.To.Topic)

@@ -15,6 +15,7 @@ import (
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/cli"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/connection"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/output"
+	"github.com/cpnode/cpnode/cmd/cpnode/internal/remedy"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/topicinfo"
 	"github.com/cpnode/cpnode/internal/kafka/topicconfig"
 	"github.com/cpnode/cpnode/ops"
@@ -52,52 +53,60 @@ replicas are reported to Kafka clients.`,
 		if *replicas == 0 || *replicas < -1 {
 			return cli.Usagef("--replication-factor: must be > 0, or -1 for the cluster's default")
 		}
-		topic := ops.CreateTopic{
-			TopicName: args[0], NumPartitions: *partitions, Config: topicadmin.ParseConfig(*settings), ReplicationFactor: max(*replicas, 0),
+		request := topicadmin.Request{
+			Name: args[0], Partitions: *partitions, Config: topicadmin.ParseConfig(*settings), ReplicationFactor: max(*replicas, 0),
 		}
-		if err := (&ops.CreateTopicsRequest{Topics: []ops.CreateTopic{topic}}).Validate(ops.DefaultLimits()); err != nil {
-			return cli.Usage(err)
-		}
-		present, err := topicinfo.Present(ctx, s.Client, &topic, *id)
-		if err != nil {
-			return err
-		}
-		config := topic.Config
-		if present != nil {
-			if err := sameConfig(present, topic.Config); err != nil {
-				return err
+		if *id != "" {
+			var err error
+			if request.ID, err = store.ParseTopicID(*id); err != nil {
+				return cli.Usagef("--id: %w", err)
 			}
-			topic.Config = nil
-			output.WarnOfEach(s.Cmd, topicadmin.GrowthWarnings(present, topic.NumPartitions))
-		} else {
-			output.WarnOfEach(s.Cmd, topicadmin.NameInTrashWarnings(ctx, s.Client, topic.TopicName))
-			s.WarnOfMissingSubjects(ctx, topic.TopicName, nil, config)
 		}
-		answer, err := createWithReplicas(ctx, s, topic, present != nil)
-		if err == nil {
-			warnIfUnmarked(ctx, s, topic.TopicID, config)
-			output.WarnOfEach(s.Cmd, topicadmin.InertWarnings(config))
-			output.WarnOfEach(s.Cmd, topicadmin.TableNameWarnings(ctx, s.Client, topic.TopicName, config))
-			output.WarnOfEach(s.Cmd, topicadmin.TableErasureWarnings(ctx, s.Client, topic.TopicName, config))
-		}
-		return s.Report(answer, err, func(p *output.Printer) {
-			created := answer.Topics[0]
-			text := fmt.Sprintf("topic %s  %s  partitions created: %d", args[0], created.TopicID, created.PartitionsCreated)
-			if present != nil {
-				text += fmt.Sprintf(", previously %d", len(present.Logs))
-			}
-			p.Line(text)
-		})
+		return createTopic(ctx, s, request)
 	})
 }
 
-// createWithReplicas creates or updates a topic. It ignores the replication factor of an existing topic, with a warning.
-func createWithReplicas(ctx context.Context, s *connection.Session, topic ops.CreateTopic, exists bool) (*ops.CreateTopicsResponse, error) {
-	if exists && topic.ReplicationFactor != 0 {
-		output.Warn(s.Cmd, "--replication-factor is ignored: it applies to a new topic only")
-		topic.ReplicationFactor = 0
+func createTopic(ctx context.Context, s *connection.Session, request topicadmin.Request) error {
+	planner := s.TopicPlanner()
+	change, err := planCreate(ctx, s, planner, request)
+	if err != nil {
+		return err
 	}
-	return topicadmin.Create(ctx, s.Client, topic)
+	remedy.Warn(s.Cmd, change.Warnings)
+	return applyChange(ctx, s, planner, change, func(p *output.Printer) {
+		text := fmt.Sprintf("topic %s  %s  partitions created: %d", request.Name, change.Result.TopicID, change.Result.PartitionsCreated)
+		if change.Before != nil {
+			text += fmt.Sprintf(", previously %d", change.Before.Partitions)
+		}
+		p.Line(text)
+	})
+}
+
+// planCreate plans a new topic, or the missing partitions of the topic that has the request's id or name.
+func planCreate(ctx context.Context, s *connection.Session, planner *topicadmin.Planner, r topicadmin.Request) (*topicadmin.Change, error) {
+	if err := r.Validate(); err != nil {
+		return nil, err
+	}
+	lookup := &ops.DescribeTopicRequest{TopicID: r.ID}
+	if r.ID.IsZero() {
+		lookup.TopicName = r.Name
+	}
+	present, err := s.DescribeTopic(ctx, lookup)
+	switch {
+	case ops.HasCode(err, ops.Unauthorized): // a user who may create a topic need not be allowed to describe it
+		return planner.PlanCreate(ctx, r)
+	case err != nil:
+		return nil, err
+	case present.Error != ops.None || present.TopicName != r.Name: // the control plane rejects the id of another topic
+		return planner.PlanCreate(ctx, r)
+	}
+	if err := sameConfig(present, r.Config); err != nil {
+		return nil, err
+	}
+	if r.ReplicationFactor != 0 {
+		output.Warn(s.Cmd, "--replication-factor is ignored: it applies to a new topic only")
+	}
+	return planner.PlanAlter(ctx, &present.TopicInfo, topicadmin.Request{Partitions: max(r.Partitions, int32(present.Partitions))})
 }
 
 // sameConfig refuses to change a topic for somebody who wanted to create one: a script that runs twice must not make

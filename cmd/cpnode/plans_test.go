@@ -1,0 +1,421 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/cpnode/cpnode/internal/net/loopback"
+)
+
+// changeCase is one change, in the words of each front end that offers it. NAME stands for a name of the front end's own.
+type changeCase struct {
+	setup func(f *frontEnds, t *testing.T, name string)
+	// command is a command line, and file is a declaration, which apply gets with applyFlags.
+	command, file, applyFlags string
+	// action is an action of the web UI, and input is its JSON.
+	action, input string
+	// warnings and loss match all that a front end may report. rejection matches its error instead.
+	warnings        []string
+	loss, rejection string
+	// check is a command whose output matches result afterwards.
+	check, result string
+}
+
+// frontEnds calls one node as one user.
+type frontEnds struct {
+	url, flags, user string
+}
+
+func (f *frontEnds) run(t *testing.T, input, line string) string {
+	t.Helper()
+	return typing(t, exitOK, input, line+f.flags)
+}
+
+// report is what a front end has told its user.
+type report struct {
+	notices   []string
+	rejection string
+}
+
+func (f *frontEnds) runCommand(t *testing.T, input, line string) (r report) {
+	var stderr bytes.Buffer
+	code := run(t.Context(), strings.Fields(line+f.flags), strings.NewReader(input), io.Discard, &stderr)
+	if code != exitOK {
+		r.rejection = stderr.String()
+	}
+	for line := range strings.Lines(stderr.String()) {
+		if text, isWarning := strings.CutPrefix(line, "warning: "); isWarning {
+			r.notices = append(r.notices, strings.TrimSpace(text))
+		}
+	}
+	return r
+}
+
+// actionResponse is the response to an action of the web UI.
+type actionResponse struct {
+	Preview *struct {
+		Question     string
+		Warnings     []string
+		Confirmation json.RawMessage
+	}
+	Error struct{ Code, Message string }
+}
+
+func (f *frontEnds) send(t *testing.T, action, body string) (r actionResponse) {
+	request, err := http.NewRequestWithContext(t.Context(), http.MethodPost, f.url+"/ui/api/actions/"+action, strings.NewReader(body))
+	require.NoError(t, err)
+	request.Header.Set("X-Cpnode-Page", "1")
+	if f.user != "" {
+		request.SetBasicAuth(f.user, f.user)
+	}
+	response, err := http.DefaultClient.Do(request)
+	require.NoError(t, err)
+	defer response.Body.Close()
+	require.NoError(t, json.NewDecoder(response.Body).Decode(&r))
+	return r
+}
+
+// lossSentences matches the losses that precede the question of a change of config.
+var lossSentences = regexp.MustCompile(`^(.+) Change (topic|the config)`)
+
+func (f *frontEnds) runAction(t *testing.T, action, input string) (r report) {
+	response := f.send(t, action, `{"input": `+input+`}`)
+	if preview := response.Preview; preview != nil {
+		r.notices = preview.Warnings
+		if loss := lossSentences.FindStringSubmatch(preview.Question); loss != nil {
+			r.notices = append(r.notices, loss[1])
+		}
+		response = f.send(t, action, fmt.Sprintf(`{"input": %s, "confirmation": %s}`, input, preview.Confirmation))
+		require.Nil(t, response.Preview)
+	}
+	r.rejection = response.Error.Message
+	require.NotRegexp(t, `--[a-z]`, fmt.Sprint(r), "the web UI has no flags")
+	return r
+}
+
+// test makes a change through each front end, and requires the same report of each.
+func (f *frontEnds) test(t *testing.T, title string, c changeCase) {
+	for frontEnd, words := range map[string]string{"command": c.command, "apply": c.file, "ui": c.input} {
+		if words == "" {
+			continue
+		}
+		name := title + "." + frontEnd
+		t.Run(name, func(t *testing.T) {
+			named := strings.NewReplacer("NAME", name).Replace
+			if c.setup != nil {
+				c.setup(f, t, name)
+			}
+			var r report
+			switch frontEnd {
+			case "command":
+				r = f.runCommand(t, `{"type": "long"}`, named(words))
+			case "apply":
+				r = f.runCommand(t, named(words), "apply -f - --shorten-retention --yes "+c.applyFlags)
+			default:
+				r = f.runAction(t, c.action, named(words))
+			}
+			c.verify(t, r, named)
+			if c.check != "" {
+				require.Regexp(t, c.result, f.run(t, "", named(c.check)))
+			}
+		})
+	}
+}
+
+func (c *changeCase) verify(t *testing.T, r report, named func(string) string) {
+	require.NotRegexp(t, `\[\d\]|config\[`, fmt.Sprint(r), "no user has written the path of a request")
+	if c.rejection != "" {
+		require.Regexp(t, named(c.rejection), r.rejection)
+		return
+	}
+	require.Empty(t, r.rejection)
+	want := slices.Clone(c.warnings)
+	if c.loss != "" {
+		want = append(want, c.loss)
+	}
+	require.Len(t, r.notices, len(want))
+	for i := range want {
+		require.Regexp(t, named(want[i]), r.notices[i])
+	}
+}
+
+// commands returns a setup that runs command lines.
+func commands(lines ...string) func(*frontEnds, *testing.T, string) {
+	return func(f *frontEnds, t *testing.T, name string) {
+		for _, line := range lines {
+			f.run(t, "", strings.ReplaceAll(line, "NAME", name))
+		}
+	}
+}
+
+// agedTopic returns a setup that creates a topic with old records, which new records follow in the same batch.
+func agedTopic(old, recent int, then ...string) func(*frontEnds, *testing.T, string) {
+	return func(f *frontEnds, t *testing.T, name string) {
+		record := func(age time.Duration) string {
+			return fmt.Sprintf(`{"key": "k", "value": "v", "timestamp": %d}`+"\n", time.Now().Add(-age).UnixMilli())
+		}
+		f.run(t, "", "topic create "+name)
+		records := strings.Repeat(record(48*time.Hour), old) + strings.Repeat(record(0), recent)
+		f.run(t, records, "topic produce "+name+" --input-format json")
+		commands(then...)(f, t, name)
+	}
+}
+
+// waitingDeadLetter creates a share group with one failed record, which waits for a dead-letter topic that does not exist.
+func waitingDeadLetter(f *frontEnds, t *testing.T, name string) {
+	agedTopic(0, 1, "topic create NAME.other",
+		"group alter NAME --config share.auto.offset.reset=earliest --config errors.deadletterqueue.topic.name=dlq.none",
+		"topic consume NAME --share-group NAME -n 1 --acknowledge reject")(f, t, name)
+	awaitOutput(t, "group describe "+name+f.flags, "0 members(?s).*1 record waiting")
+}
+
+// deadLetter creates a topic with one record, and a dead-letter topic with a copy that does not have the record's header.
+func deadLetter(then ...string) func(*frontEnds, *testing.T, string) {
+	return func(f *frontEnds, t *testing.T, name string) {
+		commands("topic create NAME", "topic create dlq.NAME")(f, t, name)
+		f.run(t, "job\n", "topic produce "+name+" -H tenant=acme")
+		f.run(t, "job\n", "topic produce dlq."+name+" -H __dlq.errors.partition=0 -H __dlq.errors.offset=0 -H __dlq.errors.topic="+name)
+		commands(then...)(f, t, name)
+	}
+}
+
+// alteration returns the change of one config key of an existing topic.
+func alteration(key, value string, c changeCase) changeCase {
+	c.command = fmt.Sprintf("topic alter NAME --yes --config %s=%s", key, value)
+	c.file = fmt.Sprintf("topics: [{name: NAME, config: {%s: %s}}]", key, value)
+	c.action, c.input = "alter-topic", fmt.Sprintf(`{"name": "NAME", "config": {%q: %q}}`, key, value)
+	return c
+}
+
+// creation returns the creation of a topic with one config key.
+func creation(key, value string, c changeCase) changeCase {
+	c = alteration(key, value, c)
+	c.command = fmt.Sprintf("topic create NAME --config %s=%s", key, value)
+	c.action, c.input = "create-topic", fmt.Sprintf(`{"name": "NAME", "partitions": 1, "config": {%q: %q}}`, key, value)
+	return c
+}
+
+// growth returns the change of an existing topic's partition count.
+func growth(partitions int, c changeCase) changeCase {
+	c.command = fmt.Sprint("topic alter NAME --partitions ", partitions)
+	c.file = fmt.Sprintf("topics: [{name: NAME, partitions: %d}]", partitions)
+	c.action, c.input = "alter-topic", fmt.Sprintf(`{"name": "NAME", "partitions": %d}`, partitions)
+	return c
+}
+
+// groupSetting returns the change of one config key of a group.
+func groupSetting(key, value string, c changeCase) changeCase {
+	c.command = fmt.Sprintf("group alter NAME --config %s=%s", key, value)
+	c.file = fmt.Sprintf("groups: [{name: NAME, config: {%s: %s}}]", key, value)
+	c.action, c.input = "alter-group", fmt.Sprintf(`{"group_id": "NAME", "config": {%q: %q}}`, key, value)
+	return c
+}
+
+// rewind returns the reset of a group to the start of a topic.
+func rewind(topic string, c changeCase) changeCase {
+	c.command = "group reset NAME --to start --yes --topic " + topic
+	c.action, c.input = "reset-group", fmt.Sprintf(`{"group_id": "NAME", "topic": %q, "to": "start"}`, topic)
+	return c
+}
+
+// resending returns the resending of the first dead-letter record, with the defaults.
+func resending(c changeCase) changeCase {
+	c.command = "topic resend dlq.NAME -p 0 --offset 0 --yes"
+	c.action, c.input = "resend", `{"topic": "dlq.NAME", "partition": 0, "offset": 0}`
+	c.check = "topic consume NAME --offset 1 -n 1 --print value,headers"
+	return c
+}
+
+// denial returns the creation of an ACL that denies everybody to read a topic.
+func denial(topic string, c changeCase) changeCase {
+	c.command = "acl add * --deny read --topic " + topic
+	c.file = fmt.Sprintf(`acls: [{user: "*", deny: [read], topics: [%q]}]`, topic)
+	c.action = "create-acls"
+	c.input = fmt.Sprintf(`{"principal": "*", "permission": "DENY", "operations": ["READ"], "resource_type": "TOPIC", "resource": %q}`, topic)
+	return c
+}
+
+var topicChanges = map[string]changeCase{
+	"inert":   creation("min.insync.replicas", "2", changeCase{warnings: []string{"^min.insync.replicas=2 has no effect"}}),
+	"invalid": creation("retention.ms", "soon", changeCase{rejection: "retention.ms: must be an integer"}),
+	"reused": creation("retention.ms", "7d", changeCase{
+		setup: commands("topic create NAME", "topic delete NAME --yes"), warnings: []string{"in the trash until .*the new topic is empty"},
+	}),
+	"validated": creation("confluent.value.schema.validation", "true", changeCase{warnings: []string{"NAME-value does not exist"}}),
+	"trimmed": alteration("retention.ms", "1d", changeCase{
+		setup: agedTopic(1015, 0, "topic delete-records NAME --before 0=1000 --yes"), loss: `deletes about 15 records of topic NAME\.$`,
+	}),
+	"half": alteration("retention.ms", "1d", changeCase{
+		setup: agedTopic(5, 5), loss: `deletes about 5 records of topic NAME\. .*the deletion may come later\.$`,
+	}),
+	"kept":      alteration("retention.ms", "3d", changeCase{setup: agedTopic(5, 5), check: "topic describe NAME", result: "3 days"}),
+	"compacted": alteration("cleanup.policy", "compact", changeCase{setup: agedTopic(0, 2), loss: "^Compaction permanently deletes"}),
+	"fixed":     alteration("diskless.enable", "true", changeCase{setup: agedTopic(0, 1), rejection: "cannot be changed from false"}),
+	"grown": growth(2, changeCase{
+		setup: agedTopic(0, 1, "topic alter NAME -y --config cleanup.policy=compact"), warnings: []string{"keys move to other partitions"},
+	}),
+	"shrunk": growth(1, changeCase{setup: commands("topic create NAME -p 2"), rejection: "NAME has 2 partitions, not 1"}),
+}
+
+var groupChanges = map[string]changeCase{
+	"classic": groupSetting("errors.deadletterqueue.topic.name", "dlq.none", changeCase{
+		setup:    commands("topic create NAME", "group reset NAME --topic NAME --to start --yes"),
+		warnings: []string{"has no effect on group NAME: it applies only to groups of the type share, and this is a classic group$"},
+		check:    "group config NAME -o json", result: `"no_effect": "it applies only`,
+	}),
+	"nowhere": groupSetting("errors.deadletterqueue.topic.name", "dlq.none", changeCase{
+		warnings: []string{"^failed records of group NAME will wait, because the dead-letter topic dlq.none does not exist"},
+	}),
+	"bounded": groupSetting("share.delivery.count.limit", "99", changeCase{rejection: "must be 2 to 10"}),
+	"implied": rewind("NAME", changeCase{
+		setup: commands("topic create NAME", "group alter NAME --config share.delivery.count.limit=3"),
+		check: "group describe NAME", result: "share protocol",
+	}),
+	"unclear": rewind("NAME", changeCase{
+		setup:     commands("topic create NAME", "group alter NAME --config share.delivery.count.limit=3,streams.num.standby.replicas=1"),
+		rejection: "keys for several types of groups; choose",
+	}),
+	"rewound":   rewind("NAME", changeCase{setup: waitingDeadLetter, warnings: []string{dropsDeadLetter}}),
+	"elsewhere": rewind("NAME.other", changeCase{setup: waitingDeadLetter}),
+	"deleted": {
+		setup: waitingDeadLetter, warnings: []string{dropsDeadLetter},
+		command: "group delete NAME --yes", action: "delete-group", input: `{"group_id": "NAME"}`,
+	},
+	"forgotten": {setup: waitingDeadLetter, warnings: []string{dropsDeadLetter}, command: "group delete-offsets NAME -t NAME --yes"},
+	"original":  resending(changeCase{setup: deadLetter(), result: "job.*tenant"}),
+	"expired": resending(changeCase{
+		setup: deadLetter("topic delete-records NAME --all --yes"), result: "job.*__dlq",
+		warnings: []string{"^the dead-letter record is sent instead of the original.*there is no record"},
+	}),
+}
+
+const dropsDeadLetter = "^this change drops 1 waiting dead-letter record that group NAME has not yet written to topic dlq.none$"
+
+var accessAndSchemaChanges = map[string]changeCase{
+	"open":      denial("NAME", changeCase{warnings: []string{"^access is off.*whatever an ACL denies"}}),
+	"unmatched": denial("NAME*x", changeCase{rejection: "would have no effect"}),
+	"incompatible": {
+		setup: func(f *frontEnds, t *testing.T, name string) {
+			f.run(t, `{"type": "string"}`, "schema register "+name+" - --type avro")
+		},
+		command: "schema register NAME - --type avro", rejection: "the schema is not compatible with NAME:",
+		action: "register-schema", input: `{"subject": "NAME", "text": "{\"type\": \"long\"}"}`,
+	},
+}
+
+func startFrontEnds(t *testing.T) (_ *frontEnds, dataDir string) {
+	addr, err := loopback.FreeAddr()
+	require.NoError(t, err)
+	dataDir = filepath.Join(t.TempDir(), "data")
+	endpoint := startDev(t, dataDir, "--kafka.listen.addr", addr, "--schema.registry.addr", "127.0.0.1:0").URL()
+	return &frontEnds{url: endpoint, flags: " --endpoints " + endpoint}, dataDir
+}
+
+func TestAllFrontEndsGiveTheSameChecksAndWarnings(t *testing.T) {
+	t.Parallel()
+	f, dataDir := startFrontEnds(t)
+	// This comes first, because a prune deletes what earlier cases have left.
+	f.test(t, "pruned", changeCase{
+		setup:    commands("topic create NAME --config table.enable=true --config table.format=json"),
+		warnings: []string{"^the table kafka.* stays"},
+		command:  "topic delete NAME --yes", file: "topics: []", applyFlags: "--prune topics",
+		action: "delete-topic", input: `{"name": "NAME"}`, check: "topic list --deleted", result: "pruned",
+	})
+	f.test(t, "dropped", changeCase{
+		setup: commands("group alter NAME --config errors.deadletterqueue.topic.name=dlq.none"), loss: "group NAME drops failed records",
+		command: "group alter NAME --yes --unset errors.deadletterqueue.topic.name", file: "groups: []", applyFlags: "--prune groups",
+		action: "alter-group", input: `{"group_id": "NAME", "unset": ["errors.deadletterqueue.topic.name"]}`,
+	})
+	for _, changes := range []map[string]changeCase{topicChanges, groupChanges, accessAndSchemaChanges} {
+		for title, c := range changes {
+			f.test(t, title, c)
+		}
+	}
+	owner := " --data-dir " + dataDir
+	typing(t, exitOK, "root\n", "user add root --admin"+owner)
+	typing(t, exitOK, "", "access on --yes"+owner)
+	f.test(t, "lockout", changeCase{
+		setup: func(f *frontEnds, t *testing.T, name string) {
+			typing(t, exitOK, name+"\n", "user add "+name+owner)
+			typing(t, exitOK, "", "acl add "+name+" --allow alter --cluster"+owner)
+			f.user, f.flags = name, fmt.Sprintf(" --endpoints %s --user %s --password-file %s", f.url, name, secretFile(t, name))
+		},
+		warnings: []string{"^you are logged in as User:NAME, which may lose alter on the cluster"},
+		command:  "acl add NAME --deny alter --cluster", file: "acls: [{user: NAME, deny: [alter], cluster: true}]",
+		action: "create-acls", input: `{"principal": "NAME", "permission": "DENY", "operations": ["ALTER"], "resource_type": "CLUSTER"}`,
+	})
+}
+
+// interrupter ends a command once it reports a wait.
+type interrupter struct{ interrupt context.CancelFunc }
+
+func (i interrupter) Write(text []byte) (int, error) {
+	if bytes.Contains(text, []byte("for the quota controller_mutation_rate")) {
+		i.interrupt()
+	}
+	return len(text), nil
+}
+
+func TestAllFrontEndsRespectTheMutationQuota(t *testing.T) {
+	t.Parallel()
+	f, _ := startFrontEnds(t)
+	f.run(t, "", "topic create first")
+	f.run(t, "", "quota set * --mutations 0.001")
+	created := 0
+	require.Eventually(t, func() bool { // the node notices the quota, and the next topic then causes a long debt
+		created++
+		response := f.send(t, "create-topic", fmt.Sprintf(`{"input": {"name": "t%d", "partitions": 3}}`, created))
+		return response.Error.Code == "THROTTLING_QUOTA_EXCEEDED"
+	}, time.Minute, 100*time.Millisecond)
+	for _, line := range []string{"topic create late", "topic alter first --partitions 2", "topic delete first --yes", "apply -f -"} {
+		ctx, interrupt := context.WithCancel(t.Context())
+		code := run(ctx, strings.Fields(line+f.flags), strings.NewReader("topics: [{name: late}]"), io.Discard, interrupter{interrupt})
+		interrupt()
+		require.Equal(t, exitInterrupted, code, line)
+	}
+	f.run(t, "", "topic alter first --config retention.ms=7d")
+	require.NotContains(t, f.run(t, "", "topic list"), "late")
+}
+
+func TestApplyMakesFewRequests(t *testing.T) {
+	t.Parallel()
+	f, _ := startFrontEnds(t)
+	target, err := url.Parse(f.url)
+	require.NoError(t, err)
+	var requests atomic.Int64
+	proxy := httputil.NewSingleHostReverseProxy(target)
+	counter := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path != "/v1/put-group-config" { // which takes one group
+			requests.Add(1)
+		}
+		proxy.ServeHTTP(w, r)
+	}))
+	defer counter.Close()
+	var topics, groups, acls string
+	for i := range 100 {
+		topics += fmt.Sprintf("{name: t%d, config: {cleanup.policy: compact}},", i)
+		groups += fmt.Sprintf("{name: g%d, config: {share.delivery.count.limit: 3}},", i)
+		acls += fmt.Sprintf(`{user: "*", allow: [read], topics: [t%d]},`, i)
+	}
+	file := fmt.Sprintf("topics: [%s]\ngroups: [%s]\nacls: [%s]", topics, groups, acls)
+	require.Contains(t, typing(t, exitOK, file, "apply -f - --endpoints "+counter.URL), "applied 300 changes")
+	require.LessOrEqual(t, requests.Swap(0), int64(12))
+	require.Equal(t, "no changes\n", typing(t, exitOK, file, "apply -f - --endpoints "+counter.URL))
+	require.LessOrEqual(t, requests.Load(), int64(3))
+}

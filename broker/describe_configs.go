@@ -119,7 +119,7 @@ func (d *topicDescriber) entries(topic *ops.TopicInfo) []configEntry {
 		for name := range config {
 			_, isKnown := topicKeys[name]
 			_, isSet := topic.Config[name]
-			at, isListed := slices.BinarySearchFunc(d.buffer, name, func(e configEntry, name string) int { return cmp.Compare(e.Name, name) })
+			at, isListed := slices.BinarySearchFunc(d.buffer, name, compareName)
 			if isListed {
 				d.buffer[at] = d.config.topicEntry(topic, name)
 			} else if isKnown && isSet {
@@ -129,6 +129,8 @@ func (d *topicDescriber) entries(topic *ops.TopicInfo) []configEntry {
 	}
 	return d.buffer
 }
+
+func compareName(e configEntry, name string) int { return cmp.Compare(e.Name, name) }
 
 // topicEntry describes one key of a topic's config. A key that was set is marked so, even if it equals the default: MirrorMaker copies
 // only those, and another cluster has other defaults.

@@ -58,7 +58,8 @@ func (r *run) reportLargeCluster(probes []largecluster.Probe, ours, baseline *re
 			r.report("CPU of `"+name+"`", number(share)+" %: "+measured, atMost(share, maxBaselineShare, " % of the baseline"))
 		}
 	}
-	r.report(fmt.Sprintf("added memory for a DescribeConfigs of all topics, with a response of %s MB", number(float64(ours.configBytes)/mega)),
+	responseMB := number(float64(ours.configBytes) / mega)
+	r.report("added memory for a DescribeConfigs of all topics, with a response of "+responseMB+" MB",
 		withBaseline(ours, baseline, func(c *releaseCosts) string { return number(float64(c.configMemory)/mebi) + " MiB" }),
 		atMost(float64(ours.configMemory)/mebi, maxResponseCopies*float64(ours.configBytes)/mebi, " MiB"))
 	_, highest := ours.highestGrowth()

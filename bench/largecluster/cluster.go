@@ -93,7 +93,9 @@ type Cluster struct {
 // Open writes the input files of the commands. It does not contact the node.
 func Open(node Node, size Size) (*Cluster, error) {
 	c := &Cluster{Node: node, size: size, http: &http.Client{Transport: &http.Transport{}}, kafka: map[string]*kgo.Client{}}
-	files := map[string]string{passwordFile: password, "cluster.yaml": declaration(size), "schema.avsc": avroSchema(0, versionsPerSubject+1)}
+	files := map[string]string{
+		passwordFile: password, "cluster.yaml": declaration(size), "schema.avsc": avroSchema(0, versionsPerSubject+1),
+	}
 	for name, content := range files {
 		if err := os.WriteFile(filepath.Join(node.Dir, name), []byte(content), 0o600); err != nil {
 			return nil, err

@@ -185,7 +185,8 @@ func (f *filler) addGroups(ctx context.Context) error {
 		for _, name := range topicsOfGroup(f.size, i) {
 			topic := kmsg.OffsetCommitRequestTopic{Topic: name, TopicID: ids[name]}
 			for p := range int32(partitionsPerTopic) {
-				topic.Partitions = append(topic.Partitions, kmsg.OffsetCommitRequestTopicPartition{Partition: p, Offset: 1, LeaderEpoch: -1})
+				commit := kmsg.OffsetCommitRequestTopicPartition{Partition: p, Offset: 1, LeaderEpoch: -1}
+				topic.Partitions = append(topic.Partitions, commit)
 			}
 			request.Topics = append(request.Topics, topic)
 		}
@@ -210,7 +211,8 @@ func (f *filler) addTransactions(ctx context.Context) error {
 // addSchemas registers one schema, which creates the registry's topic, and writes the others directly to that topic.
 func (f *filler) addSchemas(ctx context.Context) error {
 	first := fmt.Sprintf(`{"schema":%q}`, avroSchema(0, 1))
-	if err := f.request(ctx, adminUser, http.MethodPost, api.SchemaRegistryPath+"/subjects/"+subjectName(0)+"/versions", first); err != nil {
+	path := api.SchemaRegistryPath + "/subjects/" + subjectName(0) + "/versions"
+	if err := f.request(ctx, adminUser, http.MethodPost, path, first); err != nil {
 		return err
 	}
 	var records []*kgo.Record

@@ -125,7 +125,8 @@ func uiProbes() []Probe {
 		preview("delete-topic", `{"name":"$TOPIC"}`).filtered(),
 		preview("reset-group", `{"group_id":"$GROUP","to":"start"}`),
 		preview("delete-group", group),
-		preview("create-acls", `{"principal":"team","permission":"DENY","operations":["READ"],"resource_type":"TOPIC","resource":"$TOPIC"}`),
+		preview("create-acls", `{"principal":"team","permission":"DENY","operations":["READ"],`+
+			`"resource_type":"TOPIC","resource":"$TOPIC"}`),
 		preview("delete-acl", `{"principal":"User:team","permission":"ALLOW","operation":"ALL","resource_type":"TOPIC",`+
 			`"resource_name":"team-0.","pattern_type":"PREFIXED","host":"*"}`),
 		httpProbe(http.MethodPost, "/v1/describe-acls", "{}"),

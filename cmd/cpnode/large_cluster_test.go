@@ -39,7 +39,8 @@ func TestEveryListingCommandHasAProbe(t *testing.T) {
 	}
 	for _, family := range root.Commands() {
 		for _, command := range family.Commands() {
-			if name := family.Name() + " " + command.Name(); slices.Contains([]string{"list", "describe", "status", "get"}, command.Name()) {
+			if slices.Contains([]string{"list", "describe", "status", "get"}, command.Name()) {
+				name := family.Name() + " " + command.Name()
 				hasReason := largecluster.Unprobed()[name] != ""
 				assert.NotEqual(t, covered[command], hasReason, "%s needs either a probe or a reason in bench/largecluster", name)
 			}

@@ -60,9 +60,15 @@ func largeCluster(ctx context.Context, r *run) error {
 			return err
 		}
 	}
+	isFlushed, err := nodes[1].cluster.AwaitFlush(ctx, size(r, 2*time.Minute, time.Second))
+	if err != nil {
+		return err
+	}
+	if !isFlushed {
+		r.setting("the node had not flushed all inline records yet, so the figures may include that work")
+	}
 	var baseline *releaseCosts
 	if r.baseline != "" {
-		var err error
 		if baseline, err = r.measureRelease(ctx, nodes, r.baseline, probes); err != nil {
 			return fmt.Errorf("baseline: %w", err)
 		}

@@ -251,3 +251,23 @@ func (f *filler) addTables(ctx context.Context) error {
 		}
 	}
 }
+
+// AwaitFlush waits until the node has moved the inline records of Fill to the object store, which would otherwise be counted for the
+// probes. It reports false if some are left after the timeout.
+func (c *Cluster) AwaitFlush(ctx context.Context, timeout time.Duration) (bool, error) {
+	plane, err := c.plane(adminUser)
+	if err != nil {
+		return false, err
+	}
+	defer plane.Close()
+	for deadline := time.Now().Add(timeout); time.Now().Before(deadline); {
+		inline, err := plane.ListFiles(ctx, &ops.ListFilesRequest{State: "inline", Limit: 1})
+		if err != nil || len(inline.Files) == 0 {
+			return err == nil, err
+		}
+		if err := sleep.For(ctx, time.Second); err != nil {
+			return false, err
+		}
+	}
+	return false, nil
+}

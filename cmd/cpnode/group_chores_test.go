@@ -110,7 +110,8 @@ func (g *guardedNode) testDeadLetters(t *testing.T) {
 	awaitOutput(t, "group describe g-failing"+g.reader, "1 rejected, 0 at the delivery limit, 1 dead-lettered")
 	const resend = "topic resend dlq.f -p 0 --offset 0"
 	runSteps(t, []step{
-		{exitOK, "", resend + " --dry-run" + g.admin, "has no value.*\n.*would be resent to topic t-failing"},
+		{exitOK, "", resend + " --dry-run" + g.admin, "value: bad\n  header h(?s).*offset 0 of t-failing-1 would be resent"},
+		{exitOK, "", resend + " --copy --dry-run" + g.admin, "has no value(?s).*would be resent to topic t-failing"},
 		{exitFailed, "", resend + " --original -y" + g.writer, "requires the permission read on topic dlq.f"},
 		{exitFailed, "n\n", resend + " --original" + g.admin, "nothing was changed"},
 		{exitOK, "", resend + " --original -y" + g.admin, "^resent the record at offset 0 of t-failing-1 as offset 1 of t-failing-1\n$"},

@@ -39,10 +39,7 @@ func consumeCommand() *cobra.Command {
 		Long: `Prints each record's value on a line, and waits for more until Ctrl-C. Control
 characters are escaped on a terminal only. -o json prints one object per record,
 with base64 for data that is not UTF-8. Records of open and aborted transactions
-are skipped, unless --read-committed=false is given.
-
-With --until, a time selects records by their timestamps, in whatever order they
-were written. A large partition is searched until --lateness after the range.
+are skipped. With --until, times select records by timestamp, in any order.
 
 Keys and values with a schema are printed as JSON, unless --raw is given. -o json
 keeps their bytes, and adds value_json and value_schema, and the same for the key.

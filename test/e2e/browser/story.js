@@ -518,7 +518,7 @@ await tell({
     cpnode('acl add ada --allow create --topic other');
     await go('Topics');
     await sees('button', 'Create topic');
-    for (const key of ['Tab', 'Tab', 'Enter']) await page.keyboard.press(key);
+    for (const key of ['Tab', 'Tab', 'Tab', 'Enter']) await page.keyboard.press(key);
     for (const text of ['refunds', '2', 'retention.ms=7d']) {
       await page.keyboard.type(text);
       await page.keyboard.press('Tab');

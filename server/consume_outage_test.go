@@ -117,7 +117,7 @@ func TestConsumeReportsThatItWaitsForAnOpenTransaction(t *testing.T) {
 		createTopic(t, s, "orders", 1, nil)
 		producer := kafkaClient(t, s, kgo.TransactionalID("slow"))
 		require.NoError(t, producer.BeginTransaction())
-		send(t, producer, "orders", "pending")
+		time.AfterFunc(5*time.Second, func() { producer.Produce(t.Context(), &kgo.Record{Topic: "orders", Value: []byte("pending")}, nil) })
 		client, err := kafkaclient.ConnectThrough(t.Context(), "test", func() (net.Conn, error) {
 			return t.Dial(s.Addresses().Kafka.Advertised)
 		})

@@ -85,8 +85,9 @@ type consumer struct {
 
 	times timeRange
 
-	// isStalled means that no record has arrived since the last look for an open transaction, and stallReported that one was found.
-	isStalled, stallReported bool
+	// nextStallCheck is when an idle consumer next looks for an open transaction, unless it has reported one.
+	nextStallCheck time.Time
+	stallReported  bool
 
 	// deletedBelow has, by partition, the end of the deleted offsets that were reported.
 	deletedBelow map[int32]int64
@@ -243,7 +244,6 @@ func (r *consumer) poll(ctx context.Context) error {
 	if len(reached) > 0 {
 		r.metadataOutage.end()
 		r.pollOutage.end()
-		r.isStalled = false
 	}
 	if err == nil && wait.Err() != nil && ctx.Err() == nil && len(reached) == 0 {
 		reached, err = r.whenIdle(ctx)

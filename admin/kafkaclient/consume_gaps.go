@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
@@ -68,17 +69,19 @@ func (r *consumer) unstableOffsets(stable, all map[int32]span) (count int64) {
 	return count
 }
 
+const stallCheckInterval = 15 * time.Second
+
 // warnOfStall reports, once, that an idle consumer without an end is waiting for an open transaction.
 func (r *consumer) warnOfStall(ctx context.Context) {
-	if !r.ReadCommitted || r.isStalled || r.stallReported {
+	if !r.ReadCommitted || r.stallReported || time.Now().Before(r.nextStallCheck) {
 		return
 	}
+	r.nextStallCheck = time.Now().Add(stallCheckInterval)
 	ctx, cancel := context.WithTimeout(ctx, idleTime)
 	defer cancel()
 	// The ends are listed first, so that records which arrive between the two requests do not count as unstable.
 	all, allErr := r.client.spans(ctx, false, r.Topic)
 	stable, stableErr := r.client.spans(ctx, true, r.Topic)
-	r.isStalled = true
 	if allErr != nil || stableErr != nil { // whenIdle reports an outage
 		return
 	}

@@ -43,10 +43,15 @@ func (q *lagQuery) measureUnstartedShare(p *PartitionLag, t *store.Topic, k stor
 	if err != nil || startsAtEnd {
 		return err
 	}
-	err = q.measureLag(p, t, k, l, &store.GroupOffset{Offset: unknown, CommittedAt: unknown})
-	if !wasAdded && reset.ByDuration && p.LagRecords > 0 { // the group will skip the records that are older than the duration
-		p.Estimated = true
+	if !wasAdded && reset.ByDuration {
+		first, found, err := q.tx.FirstBatchAtOrAfter(l, q.nowMs-reset.Duration.Milliseconds())
+		if err != nil || !found {
+			return err
+		}
+		p.Offset = first.BaseOffset
 	}
+	err = q.measureLag(p, t, k, l, &store.GroupOffset{Offset: unknown, CommittedAt: unknown})
+	p.Offset = unknown
 	return err
 }
 

@@ -187,7 +187,9 @@ func TestLagOfAShareGroup(t *testing.T) {
 	require.Equal(t, []string{"g 65s false"}, lagsOf(s.after(5*time.Second)))
 	require.Equal(t, []topicLag{{3 + 20, 65_000}}, s.last.all.Groups[0].lags, "partition 2 has no row, and starts at its first record")
 	require.EqualValues(t, 3, s.last.all.Groups[0].Partitions)
-	for reset, want := range map[string]string{"latest": "23 false", "earliest": "43 false", "by_duration:PT1S": "43 true"} {
+	for reset, want := range map[string]string{
+		"latest": "23 false", "earliest": "43 false", "by_duration:PT1S": "23 false", "by_duration:P36500D": "43 false",
+	} {
 		require.NoError(t, s.store.Update(func(tx *store.WriteTx) error {
 			return tx.PutGroupConfig("g", map[string]string{"share.auto.offset.reset": reset})
 		}))

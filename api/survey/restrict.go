@@ -33,7 +33,7 @@ func (s *Survey) Restrict(visible func(resourceType, name string) bool) *Survey 
 	groups := make(map[string]int, len(o.Groups))
 	for i := range o.Groups {
 		groups[o.Groups[i].GroupID] = i
-		o.RecordsRead += max(0, o.Groups[i].RecordsRead)
+		o.addRecordsRead(&o.Groups[i])
 	}
 	for _, b := range s.all.Waiting {
 		part := b.restrict(visible, seesCluster)

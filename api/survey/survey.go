@@ -24,6 +24,8 @@ type Overview struct {
 	BytesPerSecond int64 `json:"bytes_per_second,omitzero" doc:"The sum over all topics."`
 	MonthBytes     int64 `json:"month_bytes,omitzero" doc:"The sum over all topics."`
 
+	RecordsReadIncomplete bool `json:"records_read_incomplete,omitzero" doc:"records_read omits a group that has members."`
+
 	BytesWritten []int64 `json:"bytes_written" doc:"Size of the objects that were committed in each 2 s of up to two minutes, oldest first."`
 
 	MatchingTopics int64 `json:"matching_topics,omitzero" doc:"The length of topics without offset and limit; absent = 0."`

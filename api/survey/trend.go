@@ -80,8 +80,15 @@ func (o *Overview) setRatesSince(m, newest *baseline) {
 		if was, ok := m.groups[g.GroupID]; ok && was.commits == g.commits {
 			g.Trend = trend(g.lagChange(was, o.WindowMs), o.WindowMs)
 			g.RecordsRead = g.consumedSince(was)
-			o.RecordsRead += max(0, g.RecordsRead)
 		}
+		o.addRecordsRead(g)
+	}
+}
+
+func (o *Overview) addRecordsRead(g *GroupLag) {
+	o.RecordsRead += max(0, g.RecordsRead)
+	if g.RecordsRead == unknown && g.Members > 0 {
+		o.RecordsReadIncomplete = true
 	}
 }
 

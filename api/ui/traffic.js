@@ -25,13 +25,17 @@ function written(o) {
   return tile('topics', 'Bytes in', 'whole cluster', flow(last.reduce((a, b) => a + b, 0) / last.length), records, past('bytes_in', flow));
 }
 
+/** @param {Overview} o */
+const consumptionRate = o => atLeast(perSecond(o.records_read, o.window_ms), o.records_read_incomplete);
+
 /** @param {Overview | undefined} o */
 function fetched(o) {
-  const groups = !stale() && (o?.window_ms ? `Groups consume ${perSecond(o.records_read, o.window_ms)} records/s` : o && 'Counting records…');
+  const isCounted = o?.window_ms && (o.records_read > 0 || !o.records_read_incomplete);
+  const groups = !stale() && (isCounted ? `Groups consume ${consumptionRate(o)} records/s` : o && 'Counting records…');
   const c = cluster.value;
   if (c?.brokers.some(b => b.name)) return tile('brokers', 'Bytes out', 'whole cluster', atLeast(flow(c.fetched), isPartial(processes(c))), groups, past('bytes_out', flow));
   // The brokers of other programs report no traffic.
-  return from(cluster, () => tile('groups', 'Records consumed', 'whole cluster', o?.window_ms ? `${perSecond(o.records_read, o.window_ms)}/s` : dash, 'By committed offsets'));
+  return from(cluster, () => tile('groups', 'Records consumed', 'whole cluster', isCounted ? `${consumptionRate(o)}/s` : dash, 'By committed offsets'));
 }
 
 /** @param {Change} c */

@@ -24,7 +24,8 @@
  * @typedef {{kind: 'purge' | 'clean' | 'prune' | 'switch' | 'transaction', count: number, late: boolean, items: Item[],
  *   matching?: number, incomplete?: boolean}} Backlog
  * @typedef {{now_ms: number, surveyed_at: number, window_ms: number, topic_count: number, partition_count: number,
- *   group_count: number, bytes: number, records_written: number, records_read: number, bytes_written: number[],
+ *   group_count: number, bytes: number, records_written: number, records_read: number, records_read_incomplete?: boolean,
+ *   bytes_written: number[],
  *   groups: Group[], topics: Topic[], waiting: Backlog[], bytes_per_second?: number, month_bytes?: number,
  *   matching_topics?: number, matching_groups?: number}} Overview
  *

@@ -6,7 +6,7 @@ import { h } from './dom.js';
 import { Feed } from './feed.js';
 import { capital, dash, withUnit } from './format.js';
 import { tag } from './parts.js';
-import { sortable } from './sorting.js';
+import { searchable } from './sorting.js';
 
 /** @param {Subject} subject @returns {Feed<Config[]>} */
 export const configFeed = subject => new Feed(() => ask('configs', subject), () => 10_000);
@@ -23,7 +23,7 @@ const value = c => (withUnit(c.name, c.value) ? [withUnit(c.name, c.value), ' ',
 const noEffect = c => c.no_effect && h('small.below', tag('degraded', 'No effect'), ` ${capital(c.no_effect)}.`);
 
 /** @param {Config[]} configs */
-export const configTable = configs => sortable('configs', [...configs].sort((a, b) => rank(a) - rank(b)), [
+export const configTable = configs => searchable('configs', 'Find a config', [...configs].sort((a, b) => rank(a) - rank(b)), c => [c.name], [
   ['Name', c => c.name, '', c => c.name], ['Value', c => [value(c), noEffect(c)], 'wraps'],
   ['Source', c => (c.source === 'default' ? h('span.note', sources.default) : tag('', sources[c.source])), '', rank],
 ], { initial: { key: 'Source', descending: false } });

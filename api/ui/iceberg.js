@@ -9,7 +9,7 @@ import { engines } from './engines.js';
 import { Feed } from './feed.js';
 import { about, count, dash, dateAndTime, exact, size, span, withLocalTimes } from './format.js';
 import { denied, empty, facts, from, prose, section, table, tag } from './parts.js';
-import { searchable, sortable } from './sorting.js';
+import { searchable } from './sorting.js';
 
 /** The response has all partitions, so a topic with thousands is asked less often. @param {string} topic @returns {Feed<IcebergTable>} */
 export const tableFeed = topic => new Feed(() => read('describe-table', { topic_name: topic }), t => 2000 + 3 * t.partitions.length);
@@ -145,7 +145,7 @@ function gaps(partitions) {
   const passed = partitions.filter(p => p.passed > 0);
   if (passed.length === 0) return false;
   return section('Gaps', 'Offsets that were deleted or compacted before the table received them',
-    sortable('gaps', passed, [
+    searchable('gaps', 'Find a partition', passed, p => [String(p.partition)], [
       ['Partition', p => String(p.partition)],
       ['Offsets missed', p => exact(p.passed), 'num'],
       ['Latest gap', p => `${exact(p.gap_from)} to ${exact(p.gap_to - 1)}`, 'num'],

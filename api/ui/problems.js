@@ -2,6 +2,7 @@
 // The records that brokers have rejected, and the users whose clients they have throttled.
 /** @import {ClientProblems} from './types.js' */
 import { ask } from './api.js';
+import { h } from './dom.js';
 import { Feed } from './feed.js';
 import { atLeast, exact, span } from './format.js';
 import { link, name, prose, section, to } from './parts.js';
@@ -25,19 +26,21 @@ const reasons = {
   invalid: 'The batch is invalid; the broker’s log has the reason',
 };
 
-/** Shown only while there are any. @param {string} [topic] the only one to show */
+/** Shown only while there may be any. @param {string} [topic] the only one to show */
 export function rejectedSection(topic) {
   const rows = (problems.value?.rejected ?? []).filter(r => !topic || r.topic === topic), incomplete = problems.value?.incomplete?.rejected;
-  return rows.length > 0 && section('Rejected records', scope(incomplete), searchable('rejected', 'Find a topic', rows, r => [r.topic], [
+  if (rows.length === 0) return incomplete && h('p.note', 'Some brokers’ counts of rejected records are missing.');
+  return section('Rejected records', scope(incomplete), searchable('rejected', 'Find a topic', rows, r => [r.topic], [
     ['Topic', r => (r.topic ? link(to('topic', { name: r.topic }), name(r.topic)) : 'Other topics'), 'wraps'],
     ['Reason', r => prose(reasons[r.reason] ?? r.reason), 'wraps'], ['Batches', r => atLeast(exact(r.batches), incomplete), 'num'],
   ]));
 }
 
-/** Shown only while there are any. */
+/** Shown only while there may be any. */
 function throttledSection() {
   const rows = problems.value?.throttled ?? [], incomplete = problems.value?.incomplete?.throttled;
-  return rows.length > 0 && section('Throttled users', scope(incomplete), searchable('throttled', 'Find a user', rows, t => [t.user], [
+  if (rows.length === 0) return incomplete && h('p.note', 'Some brokers’ counts of throttled users are missing.');
+  return section('Throttled users', scope(incomplete), searchable('throttled', 'Find a user', rows, t => [t.user], [
     ['User', t => (t.user ? name(t.user) : 'Other users'), 'wraps'], ['Exceeded quota', t => t.request],
     ['Throttle time of all connections', t => atLeast(span(t.ms), incomplete), 'num'],
   ]));

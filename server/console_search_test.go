@@ -126,6 +126,8 @@ func testSearchingWithSchemas(p page) {
 	fillTopic(p.Bed, p.server, "orders", append(manyOrders(), avroOrder(123456, strings.Repeat("x", 20_000)))...)
 	p.requireMatches(console.RecordsRequest{Topic: "orders", Filter: "123456"}, 5000)
 	p.requireMatches(console.RecordsRequest{Topic: "orders", Field: "id", Filter: "4321"}, 4321)
+	fillTopic(p.Bed, p.server, "longs", avroOrder(1, "x"))
+	p.requireMatches(console.RecordsRequest{Topic: "longs", Filter: fmt.Sprint(binary.BigEndian.Uint64(avroOrder(1, "x").Value))}, 0)
 	fragile := console.RecordsRequest{Topic: "orders", Field: "note", Filter: "fragile", Limit: 2}
 	p.requireMatches(fragile, 0, 1000, 2000, 3000, 4000)
 	fragile.Backward = true

@@ -40,7 +40,7 @@ func (s *scan) decodeRows(one *stream, rows []*row) {
 		}
 		parts := partsOf(r, one.unread)
 		if s.filter != nil {
-			parts = splitParts(parts, one.unread)
+			parts = s.filter.splitParts(parts, one.unread)
 		}
 		if one.backward {
 			slices.Reverse(parts)

@@ -34,11 +34,13 @@ func mayHaveSchema(r *recordbatch.Preview) bool {
 	return isFramed(r.Key) || isFramed(r.Value) || slices.ContainsFunc(r.Headers, namesSchema)
 }
 
-// splitParts divides each record batch into parts of about portionRecords, and omits the parts outside of a range. The scan checks its
-// budget between parts, so it can stop within a large batch while the registry is slow.
-func splitParts(parts []part, in console.Range) (split []part) {
+// splitParts divides each large record batch with schemas into parts of about portionRecords, and omits the parts outside of a range.
+// The scan checks its budget between parts, so it can stop within such a batch while the registry is slow. Other batches stay whole,
+// because each part decompresses its batch from the beginning.
+func (f *filter) splitParts(parts []part, in console.Range) (split []part) {
 	for _, p := range parts {
-		if p.batch == nil {
+		isLarge := p.batch != nil && p.batch.Count() > portionRecords
+		if !isLarge || !f.hasRegistry || !f.beginsWithSchema(p) {
 			split = append(split, p)
 			continue
 		}
@@ -54,6 +56,15 @@ func splitParts(parts []part, in console.Range) (split []part) {
 		}
 	}
 	return split
+}
+
+func (f *filter) beginsWithSchema(p part) (hasSchema bool) {
+	// An error is not lost, because the search of the stored bytes reports a corrupt batch.
+	_ = f.whole.Each(p.batch, p.baseOffset, p.first, p.last+1, func(r *recordbatch.Preview) bool {
+		hasSchema = mayHaveSchema(r)
+		return false
+	})
+	return hasSchema
 }
 
 // searchWhole applies the filter to the whole records at the offsets [from, to) of a part.

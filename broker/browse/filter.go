@@ -75,19 +75,19 @@ func (f *filter) matches(r *console.Record) bool {
 		slices.ContainsFunc(r.Headers, func(h console.Header) bool { return f.contains(h.Value) })
 }
 
+// contains compares the number even if the part was decoded, because the first bytes of a Long can equal the id of a schema.
 func (f *filter) contains(part console.Field) bool {
-	if isDecoded(part) {
-		return f.textSearch.Matches(part.Decoded.JSON.Bytes)
-	}
-	return f.number.isEncodedAs(part.Bytes)
+	return f.number.isEncodedAs(part.Bytes) || (isDecoded(part) && f.textSearch.Matches(part.Decoded.JSON.Bytes))
 }
 
 func (f *filter) hasField(part console.Field, path string) bool {
-	if isDecoded(part) {
-		return partHas(part.Decoded.JSON, path, f.text)
+	if path == "" && f.number.isEncodedAs(part.Bytes) {
+		return true
 	}
-	isNumber := path == "" && f.number.isEncodedAs(part.Bytes)
-	return isNumber || partHas(part, path, f.text)
+	if isDecoded(part) {
+		part = part.Decoded.JSON
+	}
+	return partHas(part, path, f.text)
 }
 
 func isDecoded(part console.Field) bool { return part.Decoded != nil && part.Decoded.Problem == "" }

@@ -175,6 +175,15 @@ func testSearchingATimeRange(p page) {
 	fillTopic(p.Bed, p.server, "skewed", records...)
 	since, until := began.Add(time.Minute).UnixMilli(), began.Add(3*time.Minute).UnixMilli()
 	p.requireMatches(console.RecordsRequest{Topic: "skewed", Since: since, Until: until}, 2, 3, 6)
+
+	// The budget of a page ends within these records.
+	producer := kafkaClient(p.Bed, p.server, kgo.ProducerBatchMaxBytes(20<<20))
+	for range 14 {
+		send(p.Bed, producer, "skewed", strings.Repeat("x", 10<<20))
+	}
+	first := browse(p.Bed, p.server, console.RecordsRequest{Topic: "skewed", Since: since, Until: until})
+	require.NotEmpty(p, first.Rest)
+	require.True(p, first.PastUntil)
 }
 
 func testFollowingAChangingTopic(p page) {

@@ -101,6 +101,8 @@ type RecordsPage struct {
 	// Limited reports that the scan stopped at a limit on its work. Rest may then hold records that sort before the page's
 	// last one.
 	Limited bool `json:"limited"`
+	// PastUntil reports that each partition in Rest has reached records from Until on, so that only late records remain to be found.
+	PastUntil bool `json:"past_until,omitzero"`
 	// Problem says why the scan could not continue.
 	Problem    string     `json:"problem,omitempty"`
 	Unsearched Unsearched `json:"unsearched,omitzero"`

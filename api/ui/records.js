@@ -179,6 +179,7 @@ export class RecordsPanel {
     if (following) return h('div.foot', h('p.note', `${shown}. New ones appear at the top.`));
     if (page.rest.length === 0) return h('div.foot', h('p.note', `${shown}. There are no ${older} ones.`));
     return h('div.foot', h('p.note', shown, page.left >= 0 && `, ${exact(page.left)} ${older} ones left`, '.',
+      page.past_until && ' The search has passed the time range, so only records that were written late can still match.',
       page.limited && page.newer.length > 1 && ' The next page may overlap this one in time.'),
     set(button('more', isFiltered(search) ? 'Search further' : `Load ${older}`), { disabled: loading && '' }));
   }

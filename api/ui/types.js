@@ -74,7 +74,7 @@
  *   value: Field, headers?: {key: Field, value: Field}[], header_count: number, codec: string, producer_id: string}} KafkaRecord
  * @typedef {{records: number, reason: string}} Unsearched
  * @typedef {{topic_id: string, records: KafkaRecord[], rest: Range[], newer: Range[], scanned: number, left: number, limited: boolean,
- *   problem?: string, unsearched?: Unsearched}} RecordsPage
+ *   past_until?: boolean, problem?: string, unsearched?: Unsearched}} RecordsPage
  * @typedef {{type: string, state: string, protocol_type: string, assignor: string, epoch: number, broker_id: number, member_count: number,
  *   members: {id: string, instance_id: string, client_id: string, client_host: string,
  *   assigned: {topic: string, partitions: number[]}[],

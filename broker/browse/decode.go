@@ -87,6 +87,7 @@ func (s *scan) decode(one *stream, p part) {
 	if p.batch != nil {
 		s.previewer.Also, unsearched = s.searchWhole(p, first, last+1)
 		records, p.err = s.matches(one, p, first, last+1, room)
+		one.isPastUntil = s.beginsPastUntil(p)
 	}
 	switch {
 	case p.err != nil:
@@ -108,6 +109,17 @@ func (s *scan) decode(one *stream, p part) {
 	}
 	one.unread = one.without(one.unread, first, last)
 	one.found = append(one.found, records...)
+}
+
+// beginsPastUntil reports whether the first record of a part's batch is at or after the end of the time range.
+func (s *scan) beginsPastUntil(p part) bool {
+	if s.request.Until == 0 || s.request.Backward {
+		return false
+	}
+	if p.row.TimestampType == 1 {
+		return p.row.LogAppendTimestamp >= s.request.Until
+	}
+	return p.batch.FirstTimestamp() >= s.request.Until
 }
 
 func compareOffset(r console.Record, offset int64) int { return cmp.Compare(r.Offset, offset) }

@@ -221,10 +221,12 @@ func (s *scan) load(ctx context.Context, rows []*row) {
 func (s *scan) summarize() {
 	s.page.Rest = []console.Range{}
 	s.page.Newer = []console.Range{}
+	s.page.PastUntil = s.request.Until != 0
 	for _, one := range s.streams {
 		rest := one.rest()
 		if !isEmpty(rest) {
 			s.page.Rest = append(s.page.Rest, rest)
+			s.page.PastUntil = s.page.PastUntil && one.isPastUntil && len(one.found) == 0
 		}
 		s.page.Newer = append(s.page.Newer, console.Range{Partition: rest.Partition, From: one.end, To: -1})
 		s.page.Unsearched.Add(one.unsearchedOutside(rest))

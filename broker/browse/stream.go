@@ -22,6 +22,8 @@ type stream struct {
 	unsearched []unsearchedRecord
 	// reached is the timestamp of the last record that was taken from found.
 	reached int64
+	// isPastUntil is true if the last decoded batch began at or after the end of the time range.
+	isPastUntil bool
 	// leastRows is how many rows the last round took, even if fewer had enough offsets.
 	leastRows int
 }

@@ -84,6 +84,9 @@ func (b Batch) LeaderEpoch() int32 { return b.int32At(atLeaderEpoch) }
 // LastDelta is the offset of the last record less that of the first.
 func (b Batch) LastDelta() int32 { return b.int32At(atLastDelta) }
 
+// FirstTimestamp is the time to which the records' timestamps are relative, which producers take from the first record.
+func (b Batch) FirstTimestamp() int64 { return b.int64At(atFirstTimestamp) }
+
 // MaxTimestamp is the latest time of a record, in Unix milliseconds.
 func (b Batch) MaxTimestamp() int64 { return b.int64At(atMaxTimestamp) }
 

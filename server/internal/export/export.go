@@ -65,6 +65,9 @@ func (e *Exporter) Export(ctx context.Context, r *console.RecordsRequest, partit
 		}
 		if f.Incomplete == "" && time.Since(began) > searchTime {
 			f.Incomplete = fmt.Sprintf("the search was stopped after %s", searchTime)
+			if page.PastUntil {
+				f.Incomplete += "; it had passed the time range, so only records that were written late can be missing"
+			}
 		}
 		r.Ranges = page.Rest
 		r.TopicID = page.TopicID

@@ -38,14 +38,33 @@ func (f *source) all(ctx context.Context) (*kafkaclient.GroupList, error) {
 	if f.fallsBackToNode(live.Err()) {
 		return stored, nil
 	}
+	return live, f.addStoredLag(ctx, live, stored)
+}
+
+// addStoredLag gives the groups of live their partitions from stored. The brokers describe a group that was created in between.
+func (f *source) addStoredLag(ctx context.Context, live, stored *kafkaclient.GroupList) error {
 	partitions := map[string][]kafkaclient.GroupPartition{}
 	for _, g := range stored.Groups {
+		partitions[g.ID] = g.Partitions
+	}
+	var created []string
+	for _, g := range live.Groups {
+		if _, isStored := partitions[g.ID]; !isStored {
+			created = append(created, g.ID)
+		}
+	}
+	described, err := f.s.Groups(ctx, created...)
+	if err != nil {
+		return err
+	}
+	f.addTimeLag(ctx, described...)
+	for _, g := range described {
 		partitions[g.ID] = g.Partitions
 	}
 	for _, g := range live.Groups {
 		setPartitions(g, partitions[g.ID])
 	}
-	return live, nil
+	return nil
 }
 
 func (f *source) allAtBrokers(ctx context.Context) (*kafkaclient.GroupList, error) {

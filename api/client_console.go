@@ -20,7 +20,7 @@ func (c *Client) VisibleGroupIDs(ctx context.Context, r *console.GroupIDsRequest
 }
 
 // VisibleGroups is VisibleGroupIDs with the members and the lag of each group.
-func (c *Client) VisibleGroups(ctx context.Context, r *ListedGroupsRequest) (*ListedGroups, error) {
+func (c *Client) VisibleGroups(ctx context.Context, r *GroupListing) (*ListedGroups, error) {
 	return askConsole[ListedGroups](ctx, c, "groups", raftnode.Linearizable, r)
 }
 

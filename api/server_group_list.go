@@ -13,8 +13,8 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// ListedGroupsRequest asks for the next groups that the caller sees, in the order of their ids.
-type ListedGroupsRequest struct {
+// GroupListing asks for the next groups that the caller sees, in the order of their ids.
+type GroupListing struct {
 	After string `json:"after"`
 	// SumByTopic replaces the lags of a topic's partitions with one row, which has the sum of their records and their highest time lag.
 	SumByTopic bool `json:"sum_by_topic"`
@@ -79,7 +79,7 @@ func (s *Server) groupIDs(ctx context.Context, identity *access.Identity, r *con
 }
 
 // listGroups is groupIDs with the members and the lag of each group.
-func (s *Server) listGroups(ctx context.Context, identity *access.Identity, r *ListedGroupsRequest) (any, error) {
+func (s *Server) listGroups(ctx context.Context, identity *access.Identity, r *GroupListing) (any, error) {
 	v := s.embedded.visibilityOf(identity)
 	page := &ListedGroups{Groups: []ListedGroup{}}
 	rows := 0

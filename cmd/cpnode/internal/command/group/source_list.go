@@ -79,7 +79,7 @@ func (f *source) allAtBrokers(ctx context.Context) (*kafkaclient.GroupList, erro
 // GroupPartition for each topic.
 func (f *source) allAtNode(ctx context.Context) (*kafkaclient.GroupList, error) {
 	list := &kafkaclient.GroupList{Groups: []*kafkaclient.Group{}}
-	request := &api.ListedGroupsRequest{SumByTopic: *f.s.Flags.Output != output.JSON}
+	request := &api.GroupListing{SumByTopic: *f.s.Flags.Output != output.JSON}
 	for {
 		page, err := f.s.HTTP.VisibleGroups(ctx, request)
 		if ops.HasCode(err, ops.UnknownOperation) {

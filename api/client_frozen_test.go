@@ -6,11 +6,14 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/cpnode/cpnode/api/internal/protocol"
+	"github.com/cpnode/cpnode/api/wire"
 	"github.com/cpnode/cpnode/internal/net/hostnet"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/test/framework/simtime"
@@ -168,5 +171,26 @@ func TestWatchLeavesAFrozenNode(t *testing.T) {
 				break
 			}
 		}
+	})
+}
+
+func TestHedgedCallIsNotThrottledByItsFirstAttempt(t *testing.T) {
+	simtime.Run(t, func(t *testing.T) {
+		slow := simtime.HTTPServer(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			time.Sleep(3 * defaultSilence)
+			w.Header().Set(protocol.HeaderNode, "n1")
+			w.Header().Set("Content-Type", "application/json")
+			_, _ = io.WriteString(w, `{"topics": []}`)
+		}))
+		var throttled atomic.Bool
+		throttling := simtime.HTTPServer(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			throttled.Store(true)
+			w.Header().Set(protocol.HeaderNode, "n2")
+			send(w, wire.JSON, errorResponse(wire.JSON, nil, ops.Errorf(ops.ThrottlingQuotaExceeded, "wait")))
+		}))
+		c := newClient(t, DefaultClientConfig(slow.URL, throttling.URL))
+		_, err := c.CreateTopics(t.Context(), newTopic(1))
+		require.NoError(t, err)
+		require.True(t, throttled.Load())
 	})
 }

@@ -93,6 +93,10 @@ func (r *retries) run(ctx context.Context) (any, Info, error) {
 				return o.response, o.info, nil
 			}
 			r.recordFailure(&o)
+			// The attempt in flight may itself have used up the quota, so only its outcome shows whether the caller must wait.
+			if r.inFlight > 0 && ops.HasCode(o.err, ops.ThrottlingQuotaExceeded) {
+				continue
+			}
 			retriable := !r.tlsFailures.recordAndCheckAll(o.endpoint, endpoints, o.err) && r.shouldRetry(o.err)
 			// A node that never took the request may have used up the time, as a frozen one does in the TLS handshake.
 			// Nothing was sent yet, so each of the other nodes is still asked once.

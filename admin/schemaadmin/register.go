@@ -3,6 +3,7 @@ package schemaadmin
 import (
 	"context"
 	"errors"
+	"net/http"
 	"slices"
 	"strings"
 
@@ -17,11 +18,14 @@ type Registration struct {
 	Schema  sr.Schema
 	// Existing is the version of the subject that already has the schema, or nil.
 	Existing *sr.SubjectSchema
-	// LatestVersion is 0 for a new subject, and if Existing is set.
+	// Checked means that the registry has accepted the schema, and has listed the subject's versions. Only then is LatestVersion set, which
+	// is 0 for a new subject.
+	Checked       bool
 	LatestVersion int
 }
 
-// PlanRegistration changes nothing. A schema that the subject does not accept is an error with the code Incompatible.
+// PlanRegistration changes nothing. A schema that the subject does not accept is an error with the code Incompatible. The
+// registration repeats that check, so the plan continues if the registry does not offer the check or denies it to the user.
 func PlanRegistration(ctx context.Context, registry *sr.Client, subject string, schema sr.Schema) (*Registration, error) {
 	if subject == "" {
 		return nil, review.Noticef(review.Invalid, "subject: is required")
@@ -32,10 +36,10 @@ func PlanRegistration(ctx context.Context, registry *sr.Client, subject string, 
 		return plan, nil
 	}
 	verdict, err := Check(ctx, registry, subject, schema)
-	if isSubjectNotFound(err) { // as some external registries respond for a new subject
+	if response, ok := errors.AsType[*sr.ResponseError](err); ok && response.StatusCode != http.StatusUnprocessableEntity {
 		return plan, nil
 	}
-	if err != nil {
+	if err != nil { // the schema is invalid, or the registry is unreachable
 		return nil, err
 	}
 	if !verdict.Is {
@@ -43,9 +47,7 @@ func PlanRegistration(ctx context.Context, registry *sr.Client, subject string, 
 		return nil, review.Noticef(review.Incompatible, "the schema is not compatible with %s:\n%s", subject, reasons)
 	}
 	versions, err := registry.SubjectVersions(ctx, subject)
-	if err != nil && !isSubjectNotFound(err) {
-		return nil, err
-	}
+	plan.Checked = err == nil || isSubjectNotFound(err)
 	plan.LatestVersion = slices.Max(append(versions, 0))
 	return plan, nil
 }

@@ -60,8 +60,12 @@ func registerSchema(ctx context.Context, s *session, in *newSchema) (*plan, erro
 	}
 	latest := registration.LatestVersion
 	p := &plan{facts: []any{latest, schema.References}}
-	p.Question = fmt.Sprintf("Create subject %s with this schema?", in.Subject)
-	if latest > 0 {
+	switch {
+	case !registration.Checked:
+		p.Question = fmt.Sprintf("Register this schema in %s, if it is compatible?", in.Subject)
+	case latest == 0:
+		p.Question = fmt.Sprintf("Create subject %s with this schema?", in.Subject)
+	default:
 		p.Question = fmt.Sprintf("The schema is compatible with %s. Register it after version %d?", in.Subject, latest)
 	}
 	p.apply = func(ctx context.Context) (string, error) {

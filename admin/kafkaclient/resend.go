@@ -43,7 +43,8 @@ type ResendOptions struct {
 	// ToPartition is nil for the record's own partition in its own topic, and for the partition of its key in another topic.
 	ToPartition *int32
 	// Original requires the record that a dead-letter record refers to. Only that record has the producer's headers. Copy sends the
-	// dead-letter record itself. Without either, the original is sent if it is still available, and otherwise the copy.
+	// dead-letter record itself. Without either, the original's own topic gets the original, or the dead-letter record's copy if the
+	// original is unavailable. Any other topic gets the dead-letter record.
 	Original, Copy bool
 }
 
@@ -111,7 +112,7 @@ func (c *Client) PlanResend(ctx context.Context, o ResendOptions) (*Resend, erro
 
 // warnOfPartitioner adds a warning if the Java client would not have written the record's key to its partition in the source topic.
 func (c *Client) warnOfPartitioner(ctx context.Context, plan *Resend, origin Location) {
-	if plan.Record.Key == nil || hasGeneratedKey(plan.Record, origin) {
+	if !hasProducerKey(plan.Record, origin) {
 		return
 	}
 	source, err := c.topic(ctx, origin.Topic, "describe", false)
@@ -169,15 +170,19 @@ func (c *Client) uncommittedState(ctx context.Context, at Location) (string, err
 	return "an aborted transaction", nil
 }
 
-// chooseSource selects the original of a plan's dead-letter record, or its copy. It falls back to the copy only if a retry would not
-// find the original either.
+// chooseSource selects the original of a plan's dead-letter record, or the dead-letter record itself. It falls back to the dead-letter
+// record only if that has a copy, and if a retry would not find the original either.
 func (c *Client) chooseSource(ctx context.Context, plan *Resend, origin Location, o ResendOptions) error {
-	if !o.Copy {
+	returnsToOrigin := cmp.Or(o.To, origin.Topic) == origin.Topic
+	if o.Original || (returnsToOrigin && !o.Copy) {
 		err := c.useOriginal(ctx, plan, origin)
 		isFinal := errors.Is(err, ErrNoTopic) || errors.As(err, new(*DeniedError)) ||
 			review.HasCode(err, review.OriginalUnavailable, review.OriginalDiffers, review.OriginalIsNewer)
 		if o.Original || !isFinal {
 			return err
+		}
+		if len(plan.Record.Value) == 0 && !hasProducerKey(plan.Record, origin) {
+			return fmt.Errorf("the dead-letter record has no copy to send instead of the original: %w", err)
 		}
 		plan.Warnf(review.OriginalUnavailable, "the dead-letter record is sent instead of the original, "+
 			"and may not have the producer's headers: %v", err)
@@ -206,9 +211,8 @@ func (c *Client) useOriginal(ctx context.Context, plan *Resend, origin Location)
 // checkOriginal returns an error if the record at origin cannot be the record that a dead-letter record refers to. The headers have
 // only the name of the topic, and a recreated topic reuses the offsets.
 func checkOriginal(deadLetter, found *kgo.Record, origin Location) error {
-	hasKey := deadLetter.Key != nil && !hasGeneratedKey(deadLetter, origin)
 	hasValue := len(deadLetter.Value) > 0
-	keyDiffers := hasKey && !bytes.Equal(deadLetter.Key, found.Key)
+	keyDiffers := hasProducerKey(deadLetter, origin) && !bytes.Equal(deadLetter.Key, found.Key)
 	valueDiffers := hasValue && !bytes.Equal(deadLetter.Value, found.Value)
 	const format = "the record at %s %s, so it is not the original: the topic was probably deleted and created again"
 	var mismatch review.Notice
@@ -223,9 +227,9 @@ func checkOriginal(deadLetter, found *kgo.Record, origin Location) error {
 	return mismatch
 }
 
-// hasGeneratedKey reports whether a broker has generated the key of a dead-letter record, as it does for a compacted topic.
-func hasGeneratedKey(r *kgo.Record, origin Location) bool {
-	return bytes.HasPrefix(r.Key, fmt.Appendf(nil, "%s/%d/%d/", origin.Topic, origin.Partition, origin.Offset))
+// hasProducerKey reports whether a record has a key from its producer. In a compacted dead-letter topic, a broker generates a missing key.
+func hasProducerKey(r *kgo.Record, origin Location) bool {
+	return r.Key != nil && !bytes.HasPrefix(r.Key, fmt.Appendf(nil, "%s/%d/%d/", origin.Topic, origin.Partition, origin.Offset))
 }
 
 // originOf returns the location in the headers of a dead-letter record. A record that has failed repeatedly has several, and the last

@@ -17,7 +17,7 @@ const downloadMs = 60_000;
 const originalTopic = entry => originHeaders
   .map(header => entry.headers.filter(([key]) => key.text === header).at(-1)?.[1].text).find(Boolean);
 
-const sources = { original: 'The original, if it is still available', copy: 'This dead-letter record itself' };
+const sources = { auto: 'Depends on the topic', original: 'The original', copy: 'This dead-letter record itself' };
 
 /** @param {string} topic @param {Entry} entry @returns {Form} */
 export function resend(topic, entry) {
@@ -29,11 +29,11 @@ export function resend(topic, entry) {
     fields: [
       field('To topic', target, `${origin ? 'This dead-letter record came from that topic. ' : ''}The key, value and headers are sent exactly, with the current time.`),
       field('To partition', toPartition, "If empty, the record returns to its own partition. In another topic, Java's murmur2 hash of the key chooses the partition, which differs from librdkafka's default."),
-      origin && field('Record', source, 'Only the original has the headers of its producer.'),
+      origin && field('Record', source, "By default, the original topic gets the original, which has its producer's headers. Any other topic gets this dead-letter record."),
     ],
     input: () => ({
       topic, partition, offset, to: target.value.trim(), to_partition: toPartition.value ? Number(toPartition.value) : null,
-      copy: source.value === 'copy',
+      original: source.value === 'original', copy: source.value === 'copy',
     }),
   };
 }

@@ -39,6 +39,8 @@ func (g *guardedNode) testResendOfAnUnrelatedRecord(t *testing.T) {
 		line := fmt.Sprintf("topic resend t-recreated-dlq -p 0 --offset %d --original -y", c.record.Offset)
 		require.Regexp(t, c.says, typing(t, c.code, "", line+g.admin))
 	}
+	message := typing(t, exitFailed, "", "topic resend t-recreated-dlq -p 0 --offset 0 -y"+g.admin)
+	require.Regexp(t, "has no copy.*is newer than the dead-letter record.*topic undelete", message)
 }
 
 func (g *guardedNode) testResendOfTransactions(t *testing.T) {

@@ -31,7 +31,8 @@ that such producers write.
 For a dead-letter record, the command sends the original record that it refers to,
 because a share group's dead-letter record has none of the producer's headers, and may
 have no key and value. If the original is deleted or may not be read, the command warns
-and sends the dead-letter record itself. --original and --copy allow only one of the two.
+and sends the dead-letter record's copy, or fails if there is no copy. With --to, any
+other topic gets the dead-letter record itself. --original and --copy choose explicitly.
 
 Requires the permission read on the record's topic, and write on the target.`,
 		Example: `  cpnode topic resend dlq.jobs --partition 0 --offset 3
@@ -44,7 +45,7 @@ Requires the permission read on the record's topic, and write on the target.`,
 	c.Flags().Int64Var(&o.Offset, "offset", 0, "offset of the record")
 	c.Flags().StringVar(&o.To, "to", "", "write to this `topic` instead")
 	toPartition := c.Flags().Int32("to-partition", 0, "write to this `partition` instead")
-	c.Flags().BoolVar(&o.Original, "original", false, "fail if the original of this dead-letter record is unavailable")
+	c.Flags().BoolVar(&o.Original, "original", false, "send the original of this dead-letter record, or fail")
 	c.Flags().BoolVar(&o.Copy, "copy", false, "send this dead-letter record itself instead of its original")
 	dryRun := c.Flags().Bool("dry-run", false, "show the record and the target without writing")
 	c.ValidArgsFunction = f.Completion((*kafkaclient.Client).TopicNames, 1)

@@ -34,6 +34,11 @@ func (c *Client) VisibleGroup(ctx context.Context, id string) (*console.Group, e
 	return askConsole[console.Group](ctx, c, "group", raftnode.Linearizable, &console.GroupRequest{GroupID: id, AllMembers: true})
 }
 
+// GroupTypes requires the permission describe or describe_configs on the group, which need not exist.
+func (c *Client) GroupTypes(ctx context.Context, id string) (*console.GroupTypes, error) {
+	return askConsole[console.GroupTypes](ctx, c, "group-types", raftnode.Linearizable, &console.GroupRequest{GroupID: id})
+}
+
 // FirstOffsets finds records by their timestamps. It requires the permission describe on the topic.
 func (c *Client) FirstOffsets(ctx context.Context, r *console.FirstOffsetsRequest) (*console.FirstOffsets, error) {
 	return askConsole[console.FirstOffsets](ctx, c, "first-offsets", raftnode.Linearizable, r)

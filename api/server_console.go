@@ -20,6 +20,8 @@ type Console struct {
 	Group   func(id string) (*console.Group, error)
 	// Export runs a search, and returns its records as JSON lines. It may be nil.
 	Export func(context.Context, *console.RecordsRequest) (*console.Export, error)
+	// GroupTypes may be nil.
+	GroupTypes func(id string) (*console.GroupTypes, error)
 	// CheckGroupConfig returns why the node's broker would reject a change of a group's config. It may be nil.
 	CheckGroupConfig func(current, set map[string]string) error
 	// Configs may be nil.
@@ -67,6 +69,9 @@ func (s *Server) addConsoleRoutes(routes map[string]route) {
 	}
 	if s.config.Console.CheckGroupConfig != nil {
 		routes[consolePath+"check-group-config"] = consoleRoute(s, forObservers, s.checkGroupConfig)
+	}
+	if s.config.Console.GroupTypes != nil {
+		routes[consolePath+"group-types"] = consoleRoute(s, nil, s.groupTypes)
 	}
 	if s.config.Console.Configs != nil {
 		routes[consolePath+"configs"] = consoleRoute(s, nil, s.configs)
@@ -121,6 +126,17 @@ func (s *Server) configs(ctx context.Context, identity *access.Identity, r *cons
 		return nil, err
 	}
 	return s.config.Console.Configs(ctx, r)
+}
+
+// groupTypes requires Describe or DescribeConfigs on the group. The permissions to reset the group and to alter its config each imply
+// only one of the two.
+func (s *Server) groupTypes(_ context.Context, identity *access.Identity, r *console.GroupRequest) (any, error) {
+	if !s.embedded.guard.Allows(identity, access.DescribeConfigs.Group(r.GroupID)) {
+		if err := s.embedded.visibilityOf(identity).require(access.Describe.Group(r.GroupID), "ui-group-types"); err != nil {
+			return nil, err
+		}
+	}
+	return s.config.Console.GroupTypes(r.GroupID)
 }
 
 // firstOffsets reveals only offsets, so it requires Describe on the topic, like Kafka's ListOffsets.

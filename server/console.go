@@ -35,6 +35,7 @@ func (s *Server) addConsole(config *api.ServerConfig) error {
 	config.Console = &api.Console{
 		Records: records, Export: s.exportWith(export.New(records)), Group: s.describeGroup, Configs: s.effectiveConfigs,
 		Act: s.newActions(schemas, browser).Act, TableRows: s.firstTableRows(), CheckGroupConfig: s.config.Kafka.CheckGroupConfig,
+		GroupTypes: s.groupTypes,
 	}
 	if schemas != nil {
 		config.Console.Schemas = schemas
@@ -102,27 +103,39 @@ func (s *Server) topicConfig(t *ops.TopicInfo) []console.Config {
 
 // groupConfig has the keys that are set, and the defaults that apply to the group's type. A group that does not exist has all.
 func (s *Server) groupConfig(id string) (configs []console.Config, _ error) {
-	var set map[string]string
-	err := s.readState(func(tx *store.ReadTx) (err error) {
-		set, err = tx.GroupConfig(id)
-		return err
-	})
-	g, inspectErr := group.Inspect(s.readState, id)
-	var groupType groupconfig.GroupType
-	if g != nil {
-		groupType = groupconfig.GroupType(g.Type)
-	}
+	set, groupType, err := s.readGroupConfig(id)
 	for _, c := range s.config.Kafka.EffectiveGroupConfig(set) {
 		key := groupconfig.Find(c.Name)
 		_, isSet := set[c.Name]
 		if isSet {
 			c.NoEffect = key.NoEffect(groupType)
 		}
-		if isSet || g == nil || key.GroupType == groupType { // the page must be able to remove any key that is set
+		if isSet || groupType == "" || key.GroupType == groupType { // the page must be able to remove any key that is set
 			configs = append(configs, c)
 		}
 	}
-	return append([]console.Config{}, configs...), cmp.Or(err, inspectErr) // never null in JSON
+	return append([]console.Config{}, configs...), err // never null in JSON
+}
+
+// readGroupConfig returns the keys that a group sets, and the group's type, which is empty if the group does not exist.
+func (s *Server) readGroupConfig(id string) (set map[string]string, groupType groupconfig.GroupType, _ error) {
+	err := s.readState(func(tx *store.ReadTx) (err error) {
+		set, err = tx.GroupConfig(id)
+		return err
+	})
+	g, inspectErr := group.Inspect(s.readState, id)
+	if g != nil {
+		groupType = groupconfig.GroupType(g.Type)
+	}
+	return set, groupType, cmp.Or(err, inspectErr)
+}
+
+func (s *Server) groupTypes(id string) (*console.GroupTypes, error) {
+	set, groupType, err := s.readGroupConfig(id)
+	if err != nil {
+		return nil, err
+	}
+	return &console.GroupTypes{Actual: groupType, Configured: groupconfig.TypesOf(set)}, nil
 }
 
 func (s *Server) readState(fn func(*store.ReadTx) error) error {

@@ -18,6 +18,7 @@ const catchUpTimeout = 2 * time.Second
 func (s *Server) newActions(schemas *schemaview.View, records *browse.Browser) *action.Runner {
 	c := action.Config{ReadOnly: s.config.UIReadOnly, Schemas: schemas, CatchUp: s.catchUp, Audit: s.plane.Guard().Record}
 	c.Viewer = s.plane.ViewerOf
+	c.GroupTypes = s.groupTypes
 	c.Records = records.Records
 	c.DeadLetters = func(group string) (*console.DeadLetters, error) { return s.deadLettersOf(group, 0) }
 	if len(s.listeners.kafka) > 0 {

@@ -52,10 +52,11 @@ type Config = clientconfig.Config
 
 // Client is connected to a cluster.
 type Client struct {
-	kafka    *kgo.Client
-	admin    *kadm.Client
-	options  []kgo.Opt // for the clients that produce and consume
-	watchdog *watchdog
+	kafka     *kgo.Client
+	admin     *kadm.Client
+	options   []kgo.Opt // for the clients that produce and consume
+	watchdog  *watchdog
+	nodeTypes GroupTypesFunc // nil before UseNode
 }
 
 // Connect returns once a broker has answered.
@@ -128,7 +129,7 @@ func connect(ctx context.Context, c Config, dial dialFunc) (*Client, error) {
 		w.stop()
 		return nil, err
 	}
-	client := &Client{kafka, kadm.NewClient(kafka), append(c.Options(), w.streamOptions()...), w}
+	client := &Client{kafka, kadm.NewClient(kafka), append(c.Options(), w.streamOptions()...), w, nil}
 	if err := client.ping(ctx); err != nil {
 		client.Close()
 		return nil, cmp.Or(ctx.Err(), explain(c, err))

@@ -106,19 +106,6 @@ func OwnConfig(settings []GroupSetting) map[string]string {
 	return config
 }
 
-// GroupType returns the type of a group, which is empty if the group does not exist.
-func (c *Client) GroupType(ctx context.Context, id string) (groupconfig.GroupType, error) {
-	var found []*Group
-	err := c.retry(ctx, []string{id}, func() (err error) {
-		found, err = c.describe(ctx, []string{id})
-		return err
-	})
-	if err != nil || len(found) == 0 {
-		return "", denied(err, "describe", "of the group", id)
-	}
-	return groupconfig.GroupType(found[0].Type), nil
-}
-
 // TopicConfig returns the config of a topic, or an error that wraps ErrNoTopic.
 func (c *Client) TopicConfig(ctx context.Context, name string) (map[string]string, error) {
 	t, err := c.topicAcrossFailover(ctx, name, "describe_configs", false)

@@ -57,7 +57,7 @@ func (c *Client) ListGroupsWithoutOffsets(ctx context.Context) (*GroupList, erro
 	})
 }
 
-// describeListed adds the groups to list, except those of unresponsive brokers.
+// describeListed adds the groups to list, except the groups of unresponsive brokers.
 func (c *Client) describeListed(
 	ctx context.Context, list *GroupList, ids []string, describe func(context.Context, ...string) ([]*Group, error),
 ) (_ *GroupList, err error) {

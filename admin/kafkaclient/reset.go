@@ -1,7 +1,6 @@
 package kafkaclient
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,7 +15,6 @@ import (
 	"github.com/cpnode/cpnode/admin/review"
 	"github.com/cpnode/cpnode/internal/base/safetext"
 	"github.com/cpnode/cpnode/internal/base/words"
-	"github.com/cpnode/cpnode/internal/kafka/groupconfig"
 )
 
 // ResetOptions say which offsets of a group move, and where to. Each stays within its partition.
@@ -110,36 +108,6 @@ func (c *Client) PlanReset(ctx context.Context, o ResetOptions) (*Reset, error) 
 		return nil, review.Noticef(review.NoOffsets, "group %s has no committed offsets to move", safetext.Name(o.Group))
 	}
 	return plan, nil
-}
-
-// chooseType decides whether a new group becomes a share group: as the user has chosen, or else as the keys of its config imply, or else
-// as byDefault says. The type of a group cannot change, and the wrong type locks out its consumers.
-func (c *Client) chooseType(ctx context.Context, plan *Reset, chosen *bool, byDefault bool) error {
-	name := safetext.Name(plan.Group)
-	plan.Share = *cmp.Or(chosen, &byDefault)
-	if chosen != nil && *chosen {
-		return nil
-	}
-	settings, err := c.GroupConfig(ctx, plan.Group)
-	isDenial := errors.As(err, new(*DeniedError))
-	if err != nil && !isDenial {
-		return err
-	}
-	types := groupconfig.TypesOf(OwnConfig(settings))
-	hasShareKeys := slices.Contains(types, groupconfig.Share)
-	switch {
-	case chosen != nil && hasShareKeys:
-		plan.Warnf(review.NoEffect, "the config of group %s has keys of share groups, but share consumers cannot join the new group", name)
-	case chosen != nil:
-	case isDenial && !plan.Share:
-		plan.Warnf(review.GroupTypeUnclear, "group %s becomes a consumer group, which share consumers cannot join; "+
-			"its config was not checked, which requires the permission describe_configs on it", name)
-	case hasShareKeys && len(types) > 1:
-		return review.Noticef(review.GroupTypeUnclear, "the config of the new group %s has keys for several types of groups", name)
-	case len(types) > 0:
-		plan.Share = hasShareKeys
-	}
-	return nil
 }
 
 func (c *Client) planTopic(

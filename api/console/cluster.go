@@ -3,6 +3,7 @@ package console
 import (
 	"time"
 
+	"github.com/cpnode/cpnode/internal/kafka/groupconfig"
 	"github.com/cpnode/cpnode/ops"
 )
 
@@ -43,6 +44,14 @@ type DeadLetters struct {
 	// Problem explains why records wait, or would wait. Delay takes its place if records wait although the topic accepts them.
 	Problem string `json:"problem,omitempty"`
 	Delay   string `json:"-"`
+}
+
+// GroupTypes has what a plan needs to know about the type of a group.
+type GroupTypes struct {
+	// Actual is empty if the group does not exist.
+	Actual groupconfig.GroupType `json:"actual"`
+	// Configured has the types to which the keys of the group's config apply.
+	Configured []groupconfig.GroupType `json:"configured"`
 }
 
 // GroupConfigCheck asks whether a broker would accept new values for some keys of a group's config.

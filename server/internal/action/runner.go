@@ -49,10 +49,11 @@ type Config struct {
 	Audit func(*access.Identity, access.AuditEvent)
 	// Viewer returns what a user may see and do.
 	Viewer func(*access.Identity, *console.ViewerRequest) *console.Viewer
-	// Records reads a topic's records, and DeadLetters the status of a share group's dead-letter topic. Neither checks permissions, so
-	// a plan uses them only for a topic or group that the user has described.
+	// Records reads a topic's records, and DeadLetters the status of a share group's dead-letter topic. These functions and GroupTypes
+	// check no permissions, so a plan calls them only after the user has described the topic, the group or the group's config.
 	Records     func(context.Context, *console.RecordsRequest) (*console.RecordsPage, error)
 	DeadLetters func(group string) (*console.DeadLetters, error)
+	GroupTypes  func(group string) (*console.GroupTypes, error)
 	// CatchUp blocks until the node's local state includes the change that was just made.
 	CatchUp func(context.Context)
 }
@@ -233,6 +234,10 @@ func (s *session) kafka(ctx context.Context) (_ *kafkaclient.Client, err error) 
 	if err != nil {
 		return nil, fmt.Errorf("the broker of this node is not available: %w", err)
 	}
+	s.client.UseNode(func(ctx context.Context, group string) (*console.GroupTypes, error) {
+		s.config.CatchUp(ctx)
+		return s.config.GroupTypes(group)
+	})
 	return s.client, nil
 }
 

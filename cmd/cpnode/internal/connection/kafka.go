@@ -87,6 +87,7 @@ func (f *KafkaFlags) Run(cmd *cobra.Command, act func(context.Context, *KafkaSes
 		return f.explain(err, c)
 	}
 	defer s.Close()
+	s.UseNode(s.groupTypesAtNode)
 	err = act(ctx, s)
 	switch {
 	case errors.Is(err, kafkaclient.ErrNoTopic):

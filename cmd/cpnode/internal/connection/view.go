@@ -2,6 +2,7 @@ package connection
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -71,6 +72,14 @@ func (s *KafkaSession) SharesView(ctx context.Context, v *View) bool {
 	}
 	id, err := s.ClusterID(ctx)
 	return err == nil && id == v.ClusterID
+}
+
+// groupTypesAtNode fails unless the session has a node of the brokers' cluster, with the same user.
+func (s *KafkaSession) groupTypesAtNode(ctx context.Context, group string) (*console.GroupTypes, error) {
+	if !s.SharesView(ctx, ViewOf(ctx, s.HTTP)) {
+		return nil, errors.New("no node is known")
+	}
+	return s.HTTP.GroupTypes(ctx, group)
 }
 
 // MayBeLoggedIn reports whether the Kafka client has credentials, or TLS, with which it may present a certificate.

@@ -30,7 +30,8 @@ func configCommand() *cobra.Command {
 		Long: `Shows the config keys that are set for a group, which need not exist yet. --all adds
 the defaults. Keys that begin with consumer. apply to group.protocol=consumer, share.
 and errors. to share groups, and streams. to streams groups. Use group alter to change
-the keys. Requires the permission describe_configs on the group.`,
+the keys. Requires the permission describe_configs on the group. With only
+--bootstrap-server, the check for keys without effect also requires describe.`,
 		Example: "  cpnode group config workers\n  cpnode group config workers --all -o json",
 	}
 	f := connection.AddKafkaFlags(c)
@@ -83,7 +84,8 @@ func alterCommand() *cobra.Command {
 		Long: `Sets config keys of a group, or resets them to their defaults. The group need not exist
 yet, and may have members. Times may have units. group config --all lists the keys.
 Removing the dead-letter topic drops failed records, so the command asks for
-confirmation. Requires the permission alter_configs on the group.`,
+confirmation. Requires the permission alter_configs on the group. With only
+--bootstrap-server, the check for keys without effect also requires describe.`,
 		Example: `  cpnode group alter workers --config share.auto.offset.reset=earliest
   cpnode group alter workers --config errors.deadletterqueue.topic.name=dlq.jobs
   cpnode group alter word-count --config streams.num.standby.replicas=1 --dry-run

@@ -31,7 +31,8 @@ func resetCommand() *cobra.Command {
 no members. The reset covers all partitions of the topics in which the group has
 committed offsets. With --topic, the command creates the group if necessary, as a
 share group if its config has the keys of one. Requires the permission read on the
-group and the topics. Resetting a share group also clears its acknowledgements and
+group and the topics. With only --bootstrap-server, reading the config also requires
+describe_configs. Resetting a share group also clears its acknowledgements and
 delivery counts, and drops its waiting dead-letter records.
 
 ` + topicinfo.PositionHelp,

@@ -31,7 +31,7 @@ type trashedOffset struct {
 	Offset    int64  `json:"offset"`
 }
 
-// trashedOffsets asks a node, because the Kafka protocol omits topics in the trash. If the node does not respond, it warns.
+// trashedOffsets queries a node, because the Kafka protocol omits topics in the trash. If the node does not respond, it warns.
 func (f *source) trashedOffsets(ctx context.Context, id string) (offsets []trashedOffset) {
 	if !f.hasNode {
 		return nil

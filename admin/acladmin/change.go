@@ -21,25 +21,29 @@ type Planner struct {
 
 // Request is a change of ACLs that a user wants.
 type Request struct {
-	// Present has the cluster's ACLs, or at least those of the principals in Add and Remove.
+	// Present has the cluster's ACLs, or at least the ACLs of the principals in Add and Remove.
 	Present     []ops.ACL
 	Add, Remove []ops.ACL
 	// NewRoles has the users that the same declaration creates or changes. The role is empty for a user whose role stays.
 	NewRoles map[string]string
 	// EnablesAccess means that the same declaration turns access control on.
 	EnablesAccess bool
+	// SendsPresent also sends the ACLs of Add that are present. The node then checks the user's permission, and waits for the other nodes.
+	SendsPresent bool
 }
 
 // Change is the plan to add and remove ACLs.
 type Change struct {
 	review.Review
-	// Add has the missing ACLs, and Remove the present ones, in the order of their application. Denials are added first and removed
+	// Add and Remove have the ACLs to send, in the order of their application. Denials are added first and removed
 	// last, so that no step allows what is denied both before and after the change.
 	Add, Remove []ops.ACL
 
 	// Apply counts the first ACLs of Add and of Remove that it has applied. Result is the response to its last request.
 	Added, Removed int
 	Result         ops.AccessChange
+	// Created and Deleted count the ACLs that the node has really changed.
+	Created, Deleted int64
 }
 
 // Plan changes nothing. It rejects an invalid ACL, and a new denial that can match nothing.
@@ -48,7 +52,6 @@ func (p *Planner) Plan(ctx context.Context, r Request) (*Change, error) {
 	c := &Change{Result: ops.AccessChange{Error: ops.None}}
 	c.Add = distinct(filter(r.Add, func(acl ops.ACL) bool { return !present[acl] }))
 	c.Remove = distinct(filter(r.Remove, func(acl ops.ACL) bool { return present[acl] }))
-	slices.SortStableFunc(c.Add, func(a, b ops.ACL) int { return cmp.Compare(b.Permission, a.Permission) })
 	slices.SortStableFunc(c.Remove, func(a, b ops.ACL) int { return cmp.Compare(a.Permission, b.Permission) })
 	if err := Validate(c.Add, "principal"); err != nil {
 		return nil, review.Noticef(review.Invalid, "%v", err)
@@ -66,6 +69,10 @@ func (p *Planner) Plan(ctx context.Context, r Request) (*Change, error) {
 	c.Warn(review.DeniedAdministrator, deniedAdministratorWarnings(ctx, p.Plane, c.Add, r.NewRoles)...)
 	p.warnOfLockout(ctx, c, r.Add)
 	p.warnOfBrokerLogins(ctx, c, r.Add)
+	if r.SendsPresent {
+		c.Add = distinct(r.Add)
+	}
+	slices.SortStableFunc(c.Add, func(a, b ops.ACL) int { return cmp.Compare(b.Permission, a.Permission) })
 	if !r.EnablesAccess {
 		p.warnIfAccessIsOff(ctx, c)
 	}
@@ -122,28 +129,35 @@ func (p *Planner) warnOfBrokerLogins(ctx context.Context, c *Change, requested [
 // Apply adds the ACLs and then removes the others, in requests that are each atomic.
 func (p *Planner) Apply(ctx context.Context, c *Change) error {
 	for some := range slices.Chunk(c.Add, ops.ACLsPerRequest) {
-		if err := c.record(p.Plane.CreateAcls(ctx, &ops.CreateAclsRequest{ACLs: some})); err != nil {
+		response, err := p.Plane.CreateAcls(ctx, &ops.CreateAclsRequest{ACLs: some})
+		if err != nil {
+			return review.RequestError(err, len(some))
+		}
+		if err := c.record(response.AccessChange); err != nil {
 			return err
 		}
 		c.Added += len(some)
+		c.Created += response.Created
 	}
 	for some := range slices.Chunk(c.Remove, ops.ACLsPerRequest) {
-		if err := c.record(p.Plane.DeleteAcls(ctx, &ops.DeleteAclsRequest{ACLs: some})); err != nil {
+		response, err := p.Plane.DeleteAcls(ctx, &ops.DeleteAclsRequest{ACLs: some})
+		if err != nil {
+			return review.RequestError(err, len(some))
+		}
+		if err := c.record(response.AccessChange); err != nil {
 			return err
 		}
 		c.Removed += len(some)
+		c.Deleted += response.Deleted
 	}
 	return nil
 }
 
-// record keeps the response to a request, and returns the error of the request or of its response.
-func (c *Change) record(response interface{ Change() *ops.AccessChange }, err error) error {
-	if err != nil {
-		return err
-	}
-	c.Result = *response.Change()
-	if c.Result.Error != ops.None {
-		return errors.New(c.Result.Message)
+// record keeps the result of a request, and returns the result's error.
+func (c *Change) record(result ops.AccessChange) error {
+	c.Result = result
+	if result.Error != ops.None {
+		return errors.New(result.Message)
 	}
 	return nil
 }

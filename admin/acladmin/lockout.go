@@ -14,7 +14,7 @@ import (
 type Caller struct {
 	// User is the principal.
 	User string `json:"user"`
-	// Groups are those of an OAuth token. While they are unknown, the denials of all groups apply to the token.
+	// Groups has the groups of an OAuth token. While they are unknown, the denials of all groups apply to the token.
 	Groups        []string `json:"groups"`
 	GroupsUnknown bool     `json:"groups_unknown"`
 }

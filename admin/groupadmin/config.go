@@ -8,6 +8,7 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"sync/atomic"
 
 	"golang.org/x/sync/errgroup"
 
@@ -15,6 +16,7 @@ import (
 	"github.com/cpnode/cpnode/admin/review"
 	"github.com/cpnode/cpnode/internal/base/safetext"
 	"github.com/cpnode/cpnode/internal/kafka/groupconfig"
+	"github.com/cpnode/cpnode/internal/kafka/topicconfig"
 )
 
 // ConfigStore is where a plan reads and writes the configs of groups. [OverKafka] needs permissions on one group, and [PlaneStore] serves
@@ -149,17 +151,17 @@ func (c *ConfigChange) reviewDeadLetterTopic(ctx context.Context, configs Config
 		return
 	}
 	config, err := configs.TopicConfig(ctx, topic)
-	code := review.DeadLetterTopicDisabled
+	warn := func(code review.Code, problem string) {
+		text := "failed records of group " + group + " will wait, because the dead-letter topic " + topic + " " + problem
+		c.Warnings = append(c.Warnings, review.Notice{Code: code, Text: text, Subject: topic})
+	}
 	switch {
 	case errors.Is(err, kafkaclient.ErrNoTopic):
-		code = review.DeadLetterTopicMissing
+		warn(review.DeadLetterTopicMissing, "does not exist")
 	case err != nil:
 		c.Warnf(review.Unchecked, "the dead-letter topic %s was not checked: %v", topic, err)
-		return
-	}
-	if problem := groupconfig.DeadLetterTopicProblem(topic, err == nil, config); problem != "" {
-		text := "failed records of group " + group + " will wait, because " + problem
-		c.Warnings = append(c.Warnings, review.Notice{Code: code, Text: text, Subject: topic})
+	case !topicconfig.DeadLetterEnable.Of(config):
+		warn(review.DeadLetterTopicDisabled, "does not accept dead-letter records")
 	}
 }
 
@@ -170,6 +172,7 @@ const concurrentWrites = 32
 func ApplyConfigs(ctx context.Context, configs ConfigStore, changes ...*ConfigChange) error {
 	writes, failed := errgroup.WithContext(ctx)
 	writes.SetLimit(concurrentWrites)
+	var uncertain atomic.Int32
 	for _, c := range changes {
 		if failed.Err() != nil {
 			break
@@ -177,11 +180,14 @@ func ApplyConfigs(ctx context.Context, configs ConfigStore, changes ...*ConfigCh
 		writes.Go(func() error {
 			err := configs.Write(ctx, c) // not canceled by another failure, so that its outcome is known
 			c.Applied = err == nil
+			if err != nil && !review.IsRejection(err) {
+				uncertain.Add(1)
+			}
 			return err
 		})
 	}
 	if err := writes.Wait(); err != nil {
-		return err
+		return review.Uncertain(err, int(uncertain.Load()))
 	}
 	if slices.ContainsFunc(changes, func(c *ConfigChange) bool { return !c.Applied }) {
 		return ctx.Err()

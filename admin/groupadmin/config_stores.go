@@ -120,7 +120,7 @@ func (s *PlaneStore) TopicConfig(ctx context.Context, name string) (map[string]s
 	return s.topicConfig(ctx, name)
 }
 
-// Check asks a node once for each distinct change. put-group-config does not know the brokers' bounds, so it would store a value beyond
+// Check queries a node once for each distinct change. put-group-config does not know the brokers' bounds, so it would store a value beyond
 // them, which the brokers would then ignore.
 func (s *PlaneStore) Check(ctx context.Context, c *ConfigChange) error {
 	set, _ := c.split()

@@ -111,6 +111,14 @@ func (p *Planner) warnOfDeadLetters(ctx context.Context, r *review.Review, group
 	if len(status.WaitingByTopic) == 0 { // a node of release 0.8.0 reports only the sum
 		waiting, bound = status.Waiting, "up to "
 	}
+	if status.Incomplete && (waiting == 0 || bound != "") {
+		r.Warnf(review.DeadLetterLoss, "this change drops any dead-letter records that group %s has not yet written to topic %s; "+
+			"the group has too many partitions to count them", safetext.Name(group), status.Topic)
+		return
+	}
+	if status.Incomplete {
+		bound = "at least "
+	}
 	if waiting > 0 {
 		r.Warnf(review.DeadLetterLoss, "this change drops %s%s that group %s has not yet written to topic %s",
 			bound, words.Counted(waiting, "waiting dead-letter record"), safetext.Name(group), status.Topic)

@@ -21,6 +21,7 @@ const (
 
 // The codes of topics. The Subject of NameInTrash is the id of the deleted topic.
 const (
+	IllegalName     Code = "illegal-name"
 	NameInTrash     Code = "name-in-trash"
 	NameTaken       Code = "name-taken"
 	FewerPartitions Code = "fewer-partitions"
@@ -132,7 +133,7 @@ func (r *Review) Ask(question string) string {
 	return strings.Join(append(sentences, question), " ")
 }
 
-// Remedies has the advice that one front end appends to notices. %s in a remedy stands for the notice's Subject.
+// Remedies has the advice that one front end appends to notices. %s in a remedy is replaced by the notice's Subject.
 type Remedies map[Code]string
 
 // Explain returns the text of an error, followed by the remedy if the error is, or wraps, a Notice that has one.

@@ -1,9 +1,9 @@
 package topicadmin
 
 import (
-	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -26,24 +26,39 @@ const maxDescribed = 16
 // Apply makes the changes in order, and sets Applied in each change that it has made. It stops after the first request with a failure.
 func (p *Planner) Apply(ctx context.Context, changes ...*Change) error {
 	partitions := func(c *Change) int64 { return int64(c.Topic.NumPartitions) }
-	err := sendInBatches(ctx, p, changes, partitions, func(batch []*Change) (failure error) {
+	err := sendInBatches(ctx, p, changes, partitions, func(batch []*Change) error {
 		request := &ops.CreateTopicsRequest{}
 		for _, c := range batch {
 			request.Topics = append(request.Topics, c.Topic)
 		}
 		response, err := p.Plane.CreateTopics(ctx, request)
 		if err != nil {
-			return err
+			return review.RequestError(err, len(batch))
 		}
+		var rejections []string
 		for i, c := range batch {
 			c.Result = response.Topics[i]
 			c.Applied = c.Result.Error == ops.None
-			failure = cmp.Or(failure, rejectionOf(c.Topic.TopicName, c.Result))
+			if !c.Applied {
+				rejections = append(rejections, rejectionOf(c.Topic.TopicName, c.Result).Error())
+			}
 		}
-		return failure
+		return joinRejections(rejections)
 	})
 	p.addFollowUps(ctx, slices.DeleteFunc(slices.Clone(changes), func(c *Change) bool { return !c.Applied }))
 	return err
+}
+
+// joinRejections returns nil if there are no rejections.
+func joinRejections(rejections []string) error {
+	const maxShown = 5
+	switch {
+	case len(rejections) == 0:
+		return nil
+	case len(rejections) > maxShown:
+		return fmt.Errorf("%s; and %d more", strings.Join(rejections[:maxShown], "; "), len(rejections)-maxShown)
+	}
+	return errors.New(strings.Join(rejections, "; "))
 }
 
 // sendInBatches calls send until all items are sent. If the node rejects a whole batch, the remaining items go one by one: the error
@@ -58,7 +73,7 @@ func sendInBatches[T any](ctx context.Context, p *Planner, items []T, partitions
 		switch {
 		case err == nil:
 			items = items[size:]
-		case size > 1 && ops.HasCode(err, ops.ThrottlingQuotaExceeded, ops.Unauthorized, ops.InvalidRequest, ops.UnsupportedFeatureLevel):
+		case size > 1 && review.IsRejection(err):
 			limit = 1
 		default:
 			if err := p.awaitQuota(ctx, err); err != nil {
@@ -86,7 +101,7 @@ func (p *Planner) addFollowUps(ctx context.Context, applied []*Change) {
 	for _, c := range applied {
 		// A table that the user may not describe, or an earlier change of the same plan, may have taken the table's name.
 		if !slices.ContainsFunc(c.Warnings, func(n review.Notice) bool { return n.Code == review.TableName }) {
-			for _, text := range tableNameWarnings(ctx, p.Plane, c.Topic.TopicName, c.changedConfig()) {
+			for _, text := range p.tableNameWarnings(ctx, c.Topic.TopicName, c.changedConfig()) {
 				c.FollowUps = append(c.FollowUps, review.Notice{Code: review.TableName, Text: text})
 			}
 		}
@@ -95,17 +110,25 @@ func (p *Planner) addFollowUps(ctx context.Context, applied []*Change) {
 		}
 	}
 	for _, t := range p.readTopics(ctx, slices.Collect(maps.Keys(compacted))) {
-		if c, reason := compacted[t.TopicID], WhyNotCompacted(&t); c != nil && reason != "" {
-			c.FollowUps = append(c.FollowUps, review.Noticef(review.NotCompacted, "topic %s is %s", t.TopicName, reason))
+		if c := compacted[t.TopicID]; c != nil {
+			c.FollowUps = append(c.FollowUps, notCompactedWarnings(&t)...)
 		}
 	}
+}
+
+func notCompactedWarnings(t *ops.TopicInfo) []review.Notice {
+	reason := WhyNotCompacted(t)
+	if reason == "" {
+		return nil
+	}
+	return []review.Notice{review.Noticef(review.NotCompacted, "topic %s is %s", t.TopicName, reason)}
 }
 
 func asksForCompaction(k KeyChange) bool {
 	return k.Name == topicconfig.CleanupPolicy.Name && strings.Contains(k.To, topicconfig.PolicyCompact)
 }
 
-// readTopics returns those of the topics that it can read, and possibly others.
+// readTopics returns the topics with the ids, as far as they can be read, and possibly other topics.
 func (p *Planner) readTopics(ctx context.Context, ids []store.TopicID) (topics []ops.TopicInfo) {
 	if len(ids) > maxDescribed {
 		if all, err := ListVisible(ctx, p.Plane); err == nil {

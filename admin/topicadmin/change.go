@@ -31,7 +31,7 @@ type Request struct {
 // Validate makes the checks that need no cluster.
 func (r *Request) Validate() error {
 	if illegal := ops.CheckTopicName(r.Name); illegal != nil {
-		return review.Noticef(review.Invalid, "%s: %.300q", illegal.Message, r.Name)
+		return review.Noticef(review.IllegalName, "%s: %.300q", illegal.Message, r.Name)
 	}
 	return ValidateConfig(ParseConfig(r.Config), r.Unset)
 }
@@ -97,6 +97,22 @@ func (p *Planner) PlanCreate(ctx context.Context, r Request) (*Change, error) {
 	}
 	p.warnOfNameInTrash(ctx, c)
 	p.reviewConfig(ctx, c, &ops.TopicInfo{})
+	return c, nil
+}
+
+// PlanRepeatedCreate plans the creation of a topic that already exists with the requested config. The plan adds the missing partitions,
+// and warns of the requested keys that do not work.
+func (p *Planner) PlanRepeatedCreate(ctx context.Context, have *ops.TopicInfo, r Request) (*Change, error) {
+	c, err := p.PlanAlter(ctx, have, Request{Partitions: max(r.Partitions, int32(have.Partitions))})
+	if err != nil {
+		return nil, err
+	}
+	for _, k := range diffConfig(have, ParseConfig(r.Config), nil) {
+		c.warnOfNoEffect(have, k)
+		if asksForCompaction(k) {
+			c.Warnings = append(c.Warnings, notCompactedWarnings(have)...)
+		}
+	}
 	return c, nil
 }
 
@@ -171,13 +187,18 @@ func (p *Planner) reviewConfig(ctx context.Context, c *Change, have *ops.TopicIn
 	name := c.Topic.TopicName
 	changed := c.changedConfig()
 	for _, k := range c.Keys {
-		isNewSetting := !k.Unset && !k.Unchanged
-		if reason := NoEffect(k.Name, k.To); reason != "" && isNewSetting && have.Origin != store.OriginClassic.String() {
-			c.Warnf(review.NoEffect, "%s=%s has no effect: %s", k.Name, k.To, reason)
+		if !k.Unset && !k.Unchanged {
+			c.warnOfNoEffect(have, k)
 		}
 	}
 	c.Warn(review.MissingSubject, schemaadmin.ValidationWarnings(ctx, p.Registry, name, have.Config, changed)...)
 	c.Warn(review.TableFormat, schemaadmin.TableFormatWarnings(ctx, p.Registry, name, have.Config, changed)...)
-	c.Warn(review.TableName, tableNameWarnings(ctx, p.Plane, name, changed)...)
-	c.Warn(review.TableErasure, tableErasureWarnings(ctx, p.Plane, name, changed)...)
+	c.Warn(review.TableName, p.tableNameWarnings(ctx, name, changed)...)
+	c.Warn(review.TableErasure, p.tableErasureWarnings(ctx, name, changed)...)
+}
+
+func (c *Change) warnOfNoEffect(have *ops.TopicInfo, k KeyChange) {
+	if reason := NoEffect(k.Name, k.To); reason != "" && have.Origin != store.OriginClassic.String() {
+		c.Warnf(review.NoEffect, "%s=%s has no effect: %s", k.Name, k.To, reason)
+	}
 }

@@ -61,7 +61,7 @@ func checkSchemasTopic(have *ops.TopicInfo, changed map[string]string) error {
 	return nil
 }
 
-// NoEffect says why a config of a diskless topic has no effect; empty if it has one, or asks for what happens anyway.
+// NoEffect explains why a config of a diskless topic has no effect; empty if it has one, or requests what happens anyway.
 func NoEffect(key, value string) string {
 	declared := topicconfig.Find(key)
 	switch {

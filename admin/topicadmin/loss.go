@@ -42,7 +42,7 @@ func (p *Planner) reviewRecords(ctx context.Context, c *Change) error {
 	return nil
 }
 
-// compactionLoss says what more compaction deletes with a change of config; it is empty if nothing.
+// compactionLoss describes what more compaction deletes with a change of config; it is empty if nothing.
 func compactionLoss(t *ops.DescribeTopicResponse, config map[string]string) string {
 	if ByteSize(t) == 0 {
 		return ""
@@ -67,7 +67,7 @@ func compactionLoss(t *ops.DescribeTopicResponse, config map[string]string) stri
 	return strings.Join(effects, " ")
 }
 
-// tableLoss says which rows a topic's table drops with a change of config; it is empty if no more than before.
+// tableLoss describes which rows a topic's table drops with a change of config; it is empty if no more than before.
 func tableLoss(t *ops.DescribeTopicResponse, config map[string]string) string {
 	key := topicconfig.TableRetentionMs
 	to, changes := config[key.Name]

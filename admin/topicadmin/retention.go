@@ -1,7 +1,9 @@
 package topicadmin
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -14,6 +16,12 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
+// The estimates of one Planner share a time budget, so that neither many topics nor a slow object store can hold up a change. After
+// recordBudget they count only whole batches, which needs no object store. After batchBudget no further estimate begins.
+const recordBudget, batchBudget = 5 * time.Second, 15 * time.Second
+
+var errOverBudget = errors.New("the time for estimates is used up")
+
 // expired estimates the records of a topic that are beyond its retention.
 type expired struct {
 	records int64
@@ -25,10 +33,15 @@ type expired struct {
 
 // reviewRetention adds a loss if the new config lets retention delete more records than the present config does.
 func (p *Planner) reviewRetention(ctx context.Context, c *Change, t *ops.DescribeTopicResponse) error {
+	if p.estimating >= batchBudget {
+		c.Warnf(review.Unchecked, "retention may delete records of topic %s, which were not counted: %v", t.TopicName, errOverBudget)
+		return nil
+	}
 	config := map[string]string{}
 	maps.Copy(config, t.Config)
 	maps.Copy(config, c.changedConfig())
 	now := time.Now()
+	defer func() { p.estimating += time.Since(now) }()
 	after, err := p.countExpired(ctx, t, config, now)
 	if err != nil {
 		return err
@@ -54,7 +67,7 @@ func (p *Planner) reviewRetention(ctx context.Context, c *Change, t *ops.Describ
 	return nil
 }
 
-// countExpired estimates the records that a config's retention does not keep.
+// countExpired estimates the records that a config's retention does not keep. now is when the topic's estimate began.
 func (p *Planner) countExpired(
 	ctx context.Context, t *ops.DescribeTopicResponse, config map[string]string, now time.Time,
 ) (expired, error) {
@@ -69,7 +82,9 @@ func (p *Planner) countExpired(
 		if keptBatches, err = p.firstKeptBatches(ctx, t, now.UnixMilli()-ms); err != nil {
 			return e, err
 		}
-		keptRecords, e.unchecked = p.firstKeptRecords(ctx, t, now.UnixMilli()-ms, keptBatches)
+		reading, cancel := context.WithDeadlineCause(ctx, now.Add(recordBudget-p.estimating), errOverBudget)
+		defer cancel()
+		keptRecords, e.unchecked = p.firstKeptRecords(reading, t, now.UnixMilli()-ms, keptBatches)
 	}
 	maxBytes := topicconfig.RetentionBytes.Of(config)
 	for i, l := range t.Logs {
@@ -119,7 +134,7 @@ func offsetOrEnd(offset int64, l *ops.LogInfo) int64 {
 }
 
 // firstKeptRecords advances the result of firstKeptBatches to the first record at or after the time. A merged batch can hold all
-// records of a small topic, so only the records themselves tell. It reads a sample of the partitions, and assumes the sample's average
+// records of a small topic, so the records must be read. It reads a sample of the partitions, and assumes the sample's average
 // for the others. After an error it returns keptBatches.
 func (p *Planner) firstKeptRecords(ctx context.Context, t *ops.DescribeTopicResponse, since int64, keptBatches []int64) ([]int64, error) {
 	request := &console.FirstOffsetsRequest{Topic: t.TopicName, Since: since}
@@ -133,9 +148,12 @@ func (p *Planner) firstKeptRecords(ctx context.Context, t *ops.DescribeTopicResp
 	if len(sample) == 0 {
 		return keptBatches, nil
 	}
+	if ctx.Err() != nil {
+		return keptBatches, context.Cause(ctx)
+	}
 	found, err := p.Plane.FirstOffsets(ctx, request)
 	if err != nil {
-		return keptBatches, err
+		return keptBatches, cmp.Or(context.Cause(ctx), err)
 	}
 	kept := slices.Clone(keptBatches)
 	var advanced int64

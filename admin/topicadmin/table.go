@@ -5,15 +5,11 @@ import (
 	"fmt"
 	"maps"
 	"regexp"
-	"slices"
 	"strings"
 
-	"github.com/cpnode/cpnode/api"
-	"github.com/cpnode/cpnode/api/console"
 	"github.com/cpnode/cpnode/internal/base/words"
 	"github.com/cpnode/cpnode/internal/kafka/topicconfig"
 	"github.com/cpnode/cpnode/ops"
-	"github.com/cpnode/cpnode/store"
 )
 
 // maxSuffixesTried bounds the search for the name that a table will get.
@@ -30,22 +26,22 @@ func findTable(ctx context.Context, plane Plane, r *ops.DescribeTableRequest) (*
 	return t, nil
 }
 
-// tableNameWarnings says if a config that enables a topic's table leaves it with a suffix, because another table has the name, or
+// tableNameWarnings warns if a config that enables a topic's table leaves it with a suffix, because another table has the name, or
 // renames the table of a deleted topic. It may be called before or after the change. Only afterwards does it notice another
 // table that the user may not describe.
-func tableNameWarnings(ctx context.Context, plane UserPlane, topic string, config map[string]string) []string {
+func (p *Planner) tableNameWarnings(ctx context.Context, topic string, config map[string]string) []string {
 	if !topicconfig.TableEnable.Of(config) {
 		return nil
 	}
 	plain := ops.PlainTableName(topic)
-	own, _ := findTable(ctx, plane, &ops.DescribeTableRequest{TopicName: topic})
+	own, _ := findTable(ctx, p.Plane, &ops.DescribeTableRequest{TopicName: topic})
 	if own != nil && !tableSuffix.MatchString(strings.TrimPrefix(own.Name, plain)) {
 		return nil
 	}
-	if own == nil && !mayDescribeTable(ctx, plane, plain) {
+	if own == nil && !p.mayDescribeTable(ctx, plain) {
 		return nil
 	}
-	other, err := findTable(ctx, plane, &ops.DescribeTableRequest{Name: plain})
+	other, err := findTable(ctx, p.Plane, &ops.DescribeTableRequest{Name: plain})
 	isHidden := own != nil && ops.HasCode(err, ops.Unauthorized)
 	if other == nil && !isHidden {
 		return nil
@@ -59,7 +55,7 @@ func tableNameWarnings(ctx context.Context, plane UserPlane, topic string, confi
 	if own != nil {
 		name = own.Name
 	} else {
-		name = freeTableName(ctx, plane, plain)
+		name = freeTableName(ctx, p.Plane, plain)
 	}
 	return []string{fmt.Sprintf("topic %[1]s gets the table kafka.%[3]s, because an older table is named kafka.%[2]s, "+
 		"and queries of that name read the older one; to give the name to the new table, run "+
@@ -67,32 +63,25 @@ func tableNameWarnings(ctx context.Context, plane UserPlane, topic string, confi
 }
 
 // mayDescribeTable reports whether a request for a table's name would be permitted, so that a permitted change causes no denial.
-func mayDescribeTable(ctx context.Context, plane UserPlane, name string) bool {
-	if viewer, err := plane.Viewer(ctx, &console.ViewerRequest{}); err != nil || viewer.SeesAllTopics {
+func (p *Planner) mayDescribeTable(ctx context.Context, name string) bool {
+	if p.cachedViewer(ctx).SeesAllTopics {
 		return true
 	}
-	listed, err := plane.ListTables(ctx, &ops.ListTablesRequest{}, api.Visible())
-	return err != nil || slices.ContainsFunc(listed.Tables, func(t ops.TableInfo) bool { return t.Name == name })
+	tables := p.cachedTables(ctx)
+	return !tables.isListed || tables.names[name]
 }
 
-// tableErasureWarnings says if a config enables a table in a cluster that bounds how long deleted records stay. A user who may not
+// tableErasureWarnings warns if a config enables a table in a cluster that bounds how long deleted records stay. A user who may not
 // describe the cluster gets no warning, so the leader logs one too.
-func tableErasureWarnings(ctx context.Context, plane UserPlane, topic string, config map[string]string) []string {
-	if !topicconfig.TableEnable.Of(config) {
-		return nil
-	}
-	if viewer, err := plane.Viewer(ctx, &console.ViewerRequest{}); err == nil && !viewer.SeesCluster {
-		return nil
-	}
-	status, err := plane.ClusterStatus(ctx, &api.ClusterStatusRequest{}, api.Stale())
-	if err != nil || status.ErasureBoundMs == 0 || status.IsDefaultErasureBound {
+func (p *Planner) tableErasureWarnings(ctx context.Context, topic string, config map[string]string) []string {
+	if !topicconfig.TableEnable.Of(config) || !p.hasErasureBound(ctx) {
 		return nil
 	}
 	return []string{fmt.Sprintf("reclaim.max.dead.age.ms does not cover the table of topic %s, which keeps the rows of deleted records "+
 		"until `cpnode table erase` removes them", topic)}
 }
 
-// tableChangeWarnings precede a change of an existing topic's config. They say if a new upsert table would lack the keys of deleted
+// tableChangeWarnings precede a change of an existing topic's config. They warn if a new upsert table would miss the keys of deleted
 // records, and if a declared type does not apply to an existing table at once.
 func tableChangeWarnings(ctx context.Context, plane Plane, topic *ops.TopicInfo, change map[string]string) []string {
 	config := map[string]string{}
@@ -146,13 +135,8 @@ func freeTableName(ctx context.Context, plane Plane, plain string) string {
 	return plain + "_N"
 }
 
-// tableStaysWarnings say what the deletion of a topic means for its table. They also return the table's id,
-// which is zero without one.
-func tableStaysWarnings(ctx context.Context, plane Plane, topic *ops.TopicInfo, permanent bool) (warnings []string, _ store.TableID) {
-	t := tableOfTopic(ctx, plane, topic)
-	if t == nil {
-		return nil, store.TableID{}
-	}
+// tableStaysWarnings describe what the deletion of a topic means for its table.
+func tableStaysWarnings(t *ops.DescribeTableResponse, permanent bool) (warnings []string) {
 	warnings = append(warnings, fmt.Sprintf("the table kafka.%s stays, with its rows; `cpnode table drop %[1]s` deletes it", t.Name))
 	if ms := topicconfig.TableRetentionMs.Of(t.Config); ms >= 0 {
 		warnings = append(warnings,
@@ -168,24 +152,22 @@ func tableStaysWarnings(ctx context.Context, plane Plane, topic *ops.TopicInfo, 
 		warnings = append(warnings, fmt.Sprintf("this deletion drops up to %s: the table has not converted the topic's last records, "+
 			"and will not get them", words.Counted(pending, "row")))
 	}
-	return warnings, t.TableID
+	return warnings
 }
 
 // tableOfTopic returns the table of a live or deleted topic, or nil if there is no such table or it cannot be described.
-func tableOfTopic(ctx context.Context, plane Plane, topic *ops.TopicInfo) *ops.DescribeTableResponse {
+// With oneOfMany, a single listing replaces the requests for all topics that have no table.
+func (p *Planner) tableOfTopic(ctx context.Context, topic *ops.TopicInfo, oneOfMany bool) *ops.DescribeTableResponse {
 	request := &ops.DescribeTableRequest{TopicName: topic.TopicName}
-	if topic.DeletedAt >= 0 { // a name finds only the table of a live topic
-		listed, err := plane.ListTables(ctx, &ops.ListTablesRequest{}, api.Visible())
-		if err != nil {
+	needsListing := oneOfMany || topic.DeletedAt >= 0 // a name finds only the table of a live topic
+	if needsListing && p.cachedTables(ctx).isListed {
+		id, hasTable := p.tables.byTopic[topic.TopicID]
+		if !hasTable {
 			return nil
 		}
-		i := slices.IndexFunc(listed.Tables, func(t ops.TableInfo) bool { return t.TopicID == topic.TopicID && t.PurgeAt == 0 })
-		if i < 0 {
-			return nil
-		}
-		request = &ops.DescribeTableRequest{TableID: listed.Tables[i].TableID}
+		request = &ops.DescribeTableRequest{TableID: id}
 	}
-	t, _ := findTable(ctx, plane, request)
+	t, _ := findTable(ctx, p.Plane, request)
 	if t == nil || t.TopicID != topic.TopicID {
 		return nil
 	}

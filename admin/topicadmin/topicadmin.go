@@ -43,6 +43,12 @@ type Planner struct {
 	OnThrottle func(wait time.Duration)
 
 	trash map[string][]ops.TopicInfo // by name, oldest deletion first; nil until the topics are listed
+	// These fields are nil until a plan needs them.
+	viewer        *console.Viewer
+	tables        *tableIndex
+	boundsErasure *bool
+	// estimating is the time that the estimates of retention losses have taken so far.
+	estimating time.Duration
 }
 
 // NewID returns a random UUID of version 4.

@@ -62,14 +62,15 @@ func (p *Planner) PlanDeletions(ctx context.Context, mode DeletionMode, topics .
 	}
 	for _, d := range plans {
 		d.Warn(review.HoldsSchemas, SchemasWarnings(d.Topic.TopicName)...)
-		var warnings []string
-		warnings, d.Table = tableStaysWarnings(ctx, p.Plane, &d.Topic, d.Permanent)
-		d.Warn(review.TableStays, warnings...)
+		if table := p.tableOfTopic(ctx, &d.Topic, len(plans) > maxDescribed); table != nil {
+			d.Table = table.TableID
+			d.Warn(review.TableStays, tableStaysWarnings(table, d.Permanent)...)
+		}
 	}
 	return plans, nil
 }
 
-// addOutlooks asks the leader, whose setting counts, how long the trash would keep each topic.
+// addOutlooks queries the leader, whose setting counts, for how long the trash would keep each topic.
 func (p *Planner) addOutlooks(ctx context.Context, plans []*Deletion) error {
 	whoRestores := sync.OnceValue(func() string { return WhoRestores(ctx, p.Plane) })
 	for page := range slices.Chunk(plans, PageRows) {
@@ -103,7 +104,7 @@ func (p *Planner) Delete(ctx context.Context, plans ...*Deletion) error {
 	return sendInBatches(ctx, p, plans, partitions, func(batch []*Deletion) error {
 		response, err := p.Plane.TrashTopics(ctx, trashRequest(batch))
 		if err != nil {
-			return err
+			return review.RequestError(err, len(batch))
 		}
 		for i, d := range batch {
 			d.Applied = true

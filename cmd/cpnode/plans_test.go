@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"log"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
@@ -20,10 +21,12 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/internal/net/loopback"
+	"github.com/cpnode/cpnode/ops"
 )
 
-// changeCase is one change, in the words of each front end that offers it. NAME stands for a name of the front end's own.
+// changeCase is one change, in the words of each front end that offers it. NAME is replaced by a name of the front end's own.
 type changeCase struct {
 	setup func(f *frontEnds, t *testing.T, name string)
 	// command is a command line, and file is a declaration, which apply gets with applyFlags.
@@ -35,6 +38,8 @@ type changeCase struct {
 	loss, rejection string
 	// check is a command whose output matches result afterwards.
 	check, result string
+	// remedies matches the end of the first warning, by front end.
+	remedies map[string]string
 }
 
 // frontEnds calls one node as one user.
@@ -45,6 +50,12 @@ type frontEnds struct {
 func (f *frontEnds) run(t *testing.T, input, line string) string {
 	t.Helper()
 	return typing(t, exitOK, input, line+f.flags)
+}
+
+// logIn switches to a user whose password is the user's name.
+func (f *frontEnds) logIn(t *testing.T, user string) {
+	f.user = user
+	f.flags = fmt.Sprintf(" --endpoints %s --user %s --password-file %s", f.url, user, secretFile(t, user))
 }
 
 // report is what a front end has told its user.
@@ -131,7 +142,10 @@ func (f *frontEnds) test(t *testing.T, title string, c changeCase) {
 				r = f.runAction(t, c.action, named(words))
 			}
 			c.verify(t, r, named)
-			if c.check != "" {
+			if remedy := c.remedies[frontEnd]; remedy != "" {
+				require.Regexp(t, remedy+"$", r.notices[0])
+			}
+			if c.check != "" && c.rejection == "" {
 				require.Regexp(t, c.result, f.run(t, "", named(c.check)))
 			}
 		})
@@ -185,12 +199,15 @@ func waitingDeadLetter(f *frontEnds, t *testing.T, name string) {
 	awaitOutput(t, "group describe "+name+f.flags, "0 members(?s).*1 record waiting")
 }
 
+// originHeaders refer to the first record of the topic whose name follows.
+const originHeaders = " -H __dlq.errors.partition=0 -H __dlq.errors.offset=0 -H __dlq.errors.topic="
+
 // deadLetter creates a topic with one record, and a dead-letter topic with a copy that does not have the record's header.
 func deadLetter(then ...string) func(*frontEnds, *testing.T, string) {
 	return func(f *frontEnds, t *testing.T, name string) {
 		commands("topic create NAME", "topic create dlq.NAME")(f, t, name)
 		f.run(t, "job\n", "topic produce "+name+" -H tenant=acme")
-		f.run(t, "job\n", "topic produce dlq."+name+" -H __dlq.errors.partition=0 -H __dlq.errors.offset=0 -H __dlq.errors.topic="+name)
+		f.run(t, "job\n", "topic produce dlq."+name+originHeaders+name)
 		commands(then...)(f, t, name)
 	}
 }
@@ -270,6 +287,11 @@ var topicChanges = map[string]changeCase{
 	"grown": growth(2, changeCase{
 		setup: agedTopic(0, 1, "topic alter NAME -y --config cleanup.policy=compact"), warnings: []string{"keys move to other partitions"},
 	}),
+	"repeated": {
+		setup:    commands("topic create NAME --config min.insync.replicas=2,cleanup.policy=compact,remote.storage.enable=true"),
+		command:  "topic create NAME --config min.insync.replicas=2,cleanup.policy=compact",
+		warnings: []string{"^topic NAME is not compacted", "^min.insync.replicas=2 has no effect"},
+	},
 	"shrunk": growth(1, changeCase{setup: commands("topic create NAME -p 2"), rejection: "NAME has 2 partitions, not 1"}),
 }
 
@@ -280,7 +302,8 @@ var groupChanges = map[string]changeCase{
 		check:    "group config NAME -o json", result: `"no_effect": "it applies only`,
 	}),
 	"nowhere": groupSetting("errors.deadletterqueue.topic.name", "dlq.none", changeCase{
-		warnings: []string{"^failed records of group NAME will wait, because the dead-letter topic dlq.none does not exist"},
+		warnings: []string{"^failed records of group NAME will wait, because the dead-letter topic dlq.none does not exist; [^;]*$"},
+		remedies: map[string]string{"command": "run `.*cpnode topic create .*", "apply": "declare it with .*", "ui": "create it with .*"},
 	}),
 	"bounded": groupSetting("share.delivery.count.limit", "99", changeCase{rejection: "must be 2 to 10"}),
 	"implied": rewind("NAME", changeCase{
@@ -303,12 +326,29 @@ var groupChanges = map[string]changeCase{
 		setup: deadLetter("topic delete-records NAME --all --yes"), result: "job.*__dlq",
 		warnings: []string{"^the dead-letter record is sent instead of the original.*there is no record"},
 	}),
+	"uncopied": resending(changeCase{
+		setup: func(f *frontEnds, t *testing.T, name string) {
+			commands("topic create NAME", "topic create dlq.NAME")(f, t, name)
+			f.run(t, `{"value": null}`, "topic produce dlq."+name+" --input-format json"+originHeaders+name)
+		},
+		rejection: "has no copy to send instead of the original.*there is no record",
+	}),
+	"archived": {
+		setup:   deadLetter("topic create NAME.archive"),
+		command: "topic resend dlq.NAME -p 0 --offset 0 --to NAME.archive --yes",
+		action:  "resend", input: `{"topic": "dlq.NAME", "partition": 0, "offset": 0, "to": "NAME.archive"}`,
+		check: "topic consume NAME.archive --offset 0 -n 1 --print value,headers", result: "job.*__dlq",
+	},
 }
 
 const dropsDeadLetter = "^this change drops 1 waiting dead-letter record that group NAME has not yet written to topic dlq.none$"
 
 var accessAndSchemaChanges = map[string]changeCase{
-	"open":      denial("NAME", changeCase{warnings: []string{"^access is off.*whatever an ACL denies"}}),
+	"open": denial("NAME", changeCase{warnings: []string{"^access is off.*whatever an ACL denies"}}),
+	"present": {
+		setup:   commands("acl add * --deny read --topic NAME"),
+		command: "acl add * --deny read --topic NAME", warnings: []string{"^access is off"},
+	},
 	"unmatched": denial("NAME*x", changeCase{rejection: "would have no effect"}),
 	"incompatible": {
 		setup: func(f *frontEnds, t *testing.T, name string) {
@@ -347,15 +387,42 @@ func TestAllFrontEndsGiveTheSameChecksAndWarnings(t *testing.T) {
 			f.test(t, title, c)
 		}
 	}
+	typing(t, exitFailed, "", "topic create a/b"+f.flags)
+	require.Contains(t, f.run(t, "", "acl add * --allow read --topic a,b"), "added: 2, already present: 0")
+	require.Contains(t, f.run(t, "", "acl add * --allow read --topic b,c"), "added: 1, already present: 1")
 	owner := " --data-dir " + dataDir
 	typing(t, exitOK, "root\n", "user add root --admin"+owner)
 	typing(t, exitOK, "", "access on --yes"+owner)
+	// asUser returns a setup that runs command lines as the administrator, and then logs in as the user NAME.
+	asUser := func(lines ...string) func(*frontEnds, *testing.T, string) {
+		return func(f *frontEnds, t *testing.T, name string) {
+			f.logIn(t, "root")
+			f.run(t, name+"\n", "user add "+name)
+			commands(lines...)(f, t, name)
+			f.logIn(t, name)
+		}
+	}
+	f.test(t, "reader", rewind("NAME", changeCase{
+		setup: asUser("topic create NAME", "group alter NAME --config share.delivery.count.limit=3",
+			"acl add NAME --allow read --topic NAME --group NAME"),
+		check: "group describe NAME", result: "share protocol",
+	}))
+	configurer := groupSetting("share.delivery.count.limit", "3", changeCase{
+		setup: asUser("topic create NAME", "group reset NAME --topic NAME --to start --yes",
+			"acl add NAME --allow alter-configs --group NAME"),
+		warnings: []string{"this is a classic group$"}, check: "group config NAME -o json", result: `"no_effect": "it applies only`,
+	})
+	configurer.file = "" // apply needs permissions on the cluster
+	f.test(t, "configurer", configurer)
+	config := api.DefaultClientConfig(f.url)
+	config.User, config.Password = f.user, f.user
+	client, err := api.NewClient(config)
+	require.NoError(t, err)
+	defer client.Close()
+	_, err = client.GroupTypes(t.Context(), "implied.ui")
+	require.True(t, ops.HasCode(err, ops.Unauthorized), "%v", err)
 	f.test(t, "lockout", changeCase{
-		setup: func(f *frontEnds, t *testing.T, name string) {
-			typing(t, exitOK, name+"\n", "user add "+name+owner)
-			typing(t, exitOK, "", "acl add "+name+" --allow alter --cluster"+owner)
-			f.user, f.flags = name, fmt.Sprintf(" --endpoints %s --user %s --password-file %s", f.url, name, secretFile(t, name))
-		},
+		setup:    asUser("acl add NAME --allow alter --cluster"),
 		warnings: []string{"^you are logged in as User:NAME, which may lose alter on the cluster"},
 		command:  "acl add NAME --deny alter --cluster", file: "acls: [{user: NAME, deny: [alter], cluster: true}]",
 		action: "create-acls", input: `{"principal": "NAME", "permission": "DENY", "operations": ["ALTER"], "resource_type": "CLUSTER"}`,
@@ -417,5 +484,26 @@ func TestApplyMakesFewRequests(t *testing.T) {
 	require.Contains(t, typing(t, exitOK, file, "apply -f - --endpoints "+counter.URL), "applied 300 changes")
 	require.LessOrEqual(t, requests.Swap(0), int64(12))
 	require.Equal(t, "no changes\n", typing(t, exitOK, file, "apply -f - --endpoints "+counter.URL))
-	require.LessOrEqual(t, requests.Load(), int64(3))
+	require.LessOrEqual(t, requests.Swap(0), int64(3))
+	require.Contains(t, typing(t, exitOK, "topics: []", "apply -f - --prune topics --yes --endpoints "+counter.URL), "applied 100 changes")
+	require.LessOrEqual(t, requests.Load(), int64(12))
+}
+
+func TestApplyReportsChangesThatMayHaveBeenMade(t *testing.T) {
+	t.Parallel()
+	f, _ := startFrontEnds(t)
+	target, err := url.Parse(f.url)
+	require.NoError(t, err)
+	proxy := httputil.NewSingleHostReverseProxy(target)
+	proxy.ModifyResponse = func(r *http.Response) error {
+		if r.Request.URL.Path == "/v1/create-topics" {
+			return io.ErrUnexpectedEOF // the response is lost
+		}
+		return nil
+	}
+	proxy.ErrorLog = log.New(io.Discard, "", 0)
+	node := httptest.NewServer(proxy)
+	defer node.Close()
+	message := typing(t, exitFailed, "topics: [{name: a}, {name: b}]", "apply -f - --endpoints "+node.URL)
+	require.Contains(t, message, "failed after 0 of 2 changes, and up to 2 more may have been made")
 }

@@ -56,7 +56,7 @@ type plan struct {
 	apply   func(context.Context) (done string, _ error)
 }
 
-// render returns the plan that shows a review and asks a question. The caller adds the table, further facts and apply.
+// render returns the plan that shows a review and a question. The caller adds the table, further facts and apply.
 func render(r *review.Review, question string) *plan {
 	p := &plan{}
 	p.Question = r.Ask(question)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/cpnode/cpnode/admin/kafkaclient"
 	"github.com/cpnode/cpnode/admin/review"
+	"github.com/cpnode/cpnode/internal/kafka/topicconfig"
 	"github.com/cpnode/cpnode/ops"
 )
 
@@ -24,6 +25,10 @@ var remedies = review.Remedies{
 	review.BatchTooLarge:    "raise that in the topic's configuration",
 	review.OriginalDiffers:  "choose the dead-letter record itself instead",
 	review.AccessOff:        "an administrator turns it on with `cpnode access on`",
+	review.OriginalIsNewer:  "if the old topic is in the trash, restore it under another name, and resend from there",
+
+	review.DeadLetterTopicMissing:  "create it with " + topicconfig.DeadLetterEnable.Name + "=true",
+	review.DeadLetterTopicDisabled: "set " + topicconfig.DeadLetterEnable.Name + "=true in its config",
 }
 
 // refusal converts an error to an ops.Error, whose code determines how the web UI reacts. An ops.Error is returned unchanged. Otherwise a

@@ -127,7 +127,7 @@ func (p *plan) plannedTopicConfigs() func(context.Context, string) (map[string]s
 func (p *plan) addGroupConfigs(ctx context.Context, configs groupadmin.ConfigStore, changes []*groupadmin.ConfigChange) {
 	var lines []plannedChange
 	for _, c := range changes {
-		remedy.Warn(p.Cmd, slices.Concat(c.Warnings, c.Losses))
+		remedy.WarnOfDeclaration(p.Cmd, slices.Concat(c.Warnings, c.Losses))
 		action, details := describeGroupChange(c)
 		lines = append(lines, plannedChange{action, groupConfigKind, c.Group, details, func() bool { return c.Applied }})
 	}

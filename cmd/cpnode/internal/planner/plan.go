@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/cpnode/cpnode/admin/acladmin"
+	"github.com/cpnode/cpnode/admin/review"
 	"github.com/cpnode/cpnode/admin/topicadmin"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/connection"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/declaration"
@@ -75,7 +76,7 @@ type plan struct {
 	steps        []step
 	ownUser      []step   // made last, because a new password ends the caller's login
 	demoted      []string // administrators that become users
-	demotions    []step   // made once their successors exist: a token does not tell which user the caller is
+	demotions    []step   // made once their successors exist: a token does not reveal the caller's user
 	shortened    []string // the configs that would keep fewer records
 	kept         []keptItem
 	brokerLogins map[string]bool // principals; only with --prune users or acls
@@ -143,7 +144,11 @@ func runSteps(steps []step, total int) error {
 		}
 		failed := slices.DeleteFunc(s.changes, func(c plannedChange) bool { return c.applied != nil && c.applied() })
 		c := failed[0]
-		return fmt.Errorf("%s %s %s failed after %d of %d changes: %w", c.Action, c.Kind, c.Name, done-len(failed), total, err)
+		progress := fmt.Sprintf("%d of %d changes", done-len(failed), total)
+		if uncertain := review.UncertainChanges(err); uncertain > 0 {
+			progress += fmt.Sprintf(", and up to %d more may have been made", uncertain)
+		}
+		return fmt.Errorf("%s %s %s failed after %s: %w", c.Action, c.Kind, c.Name, progress, err)
 	}
 	return nil
 }

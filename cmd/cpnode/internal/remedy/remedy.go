@@ -2,6 +2,7 @@
 package remedy
 
 import (
+	"maps"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -30,6 +31,12 @@ var remedies = review.Remedies{
 	review.AccessOff: "run `cpnode access on`",
 }
 
+// declarationRemedies replace the remedies whose commands a declaration would contradict.
+var declarationRemedies = review.Remedies{
+	review.DeadLetterTopicMissing:  "declare it with " + topicconfig.DeadLetterEnable.Name + ": true",
+	review.DeadLetterTopicDisabled: "declare it with " + topicconfig.DeadLetterEnable.Name + ": true",
+}
+
 // Explain returns the message of an error, with the remedy if it has one.
 func Explain(err error) string {
 	message := err.Error()
@@ -40,4 +47,11 @@ func Explain(err error) string {
 // Warn prints each notice as a warning.
 func Warn(cmd *cobra.Command, notices []review.Notice) {
 	output.WarnOfEach(cmd, remedies.ExplainEach(notices))
+}
+
+// WarnOfDeclaration is Warn for the changes of `cpnode apply`.
+func WarnOfDeclaration(cmd *cobra.Command, notices []review.Notice) {
+	all := maps.Clone(remedies)
+	maps.Copy(all, declarationRemedies)
+	output.WarnOfEach(cmd, all.ExplainEach(notices))
 }

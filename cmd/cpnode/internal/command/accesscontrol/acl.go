@@ -62,7 +62,7 @@ func addACLs(ctx context.Context, s *connection.Session, acls []ops.ACL) error {
 	if err := acladmin.Validate(acls, "USER"); err != nil {
 		return cli.Usage(err)
 	}
-	request := acladmin.Request{Add: acls}
+	request := acladmin.Request{Add: acls, SendsPresent: true}
 	switch present, err := s.DescribeAcls(ctx, &ops.DescribeAclsRequest{Principal: acls[0].Principal}); {
 	case err == nil:
 		request.Present = present.ACLs
@@ -78,8 +78,8 @@ func addACLs(ctx context.Context, s *connection.Session, acls []ops.ACL) error {
 	if err := applyACLs(ctx, planner, change); err != nil {
 		return err
 	}
-	response := &ops.CreateAclsResponse{AccessChange: change.Result, Created: int64(change.Added)}
-	return printChange(s, response, fmt.Sprintf("ACLs added: %d, already present: %d", change.Added, len(acls)-change.Added))
+	response := &ops.CreateAclsResponse{AccessChange: change.Result, Created: change.Created}
+	return printChange(s, response, fmt.Sprintf("ACLs added: %d, already present: %d", change.Created, int64(len(acls))-change.Created))
 }
 
 func applyACLs(ctx context.Context, planner *acladmin.Planner, change *acladmin.Change) error {
@@ -166,8 +166,8 @@ func deleteACLs(ctx context.Context, s *connection.Session, acls []ops.ACL, yes 
 	if err := applyACLs(ctx, planner, change); err != nil {
 		return err
 	}
-	response := &ops.DeleteAclsResponse{AccessChange: change.Result, Deleted: int64(change.Removed)}
-	return printChange(s, response, fmt.Sprintf("ACLs deleted: %d", change.Removed))
+	response := &ops.DeleteAclsResponse{AccessChange: change.Result, Deleted: change.Deleted}
+	return printChange(s, response, fmt.Sprintf("ACLs deleted: %d", change.Deleted))
 }
 
 func printACLs(p *output.Printer, acls []ops.ACL) {

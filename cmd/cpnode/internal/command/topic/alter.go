@@ -114,7 +114,7 @@ func checkRepeatedKeys(ctx context.Context, s *connection.Session, topic *ops.To
 	return cli.Usagef("--config: give each key once, since the last value deletes records. %s", change.Ask("Nothing was changed"))
 }
 
-// confirmLosses asks before a change of config that deletes records. A script that makes compaction delete more is only
+// confirmLosses prompts before a change of config that deletes records. A script that makes compaction delete more is only
 // warned: released versions did not ask it.
 func confirmLosses(s *connection.Session, yes bool, losses []review.Notice) error {
 	var asked review.Review

@@ -54,7 +54,7 @@ func markForCompaction(
 			"topic %s: its cleanup.policy does not include compact; to compact it: %s topic alter %s --config cleanup.policy=compact",
 			t.TopicName, cli.Program, t.TopicName)
 	}
-	if topicadmin.MayBeMarked(&t.TopicInfo) { // else the control plane says why not
+	if topicadmin.MayBeMarked(&t.TopicInfo) { // else the control plane reports why not
 		if err := guard.Confirm(s.Cmd, yes, topicadmin.CompactionEffect(t)+" Continue?"); err != nil {
 			return nil, err
 		}

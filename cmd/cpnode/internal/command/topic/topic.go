@@ -106,7 +106,7 @@ func planCreate(ctx context.Context, s *connection.Session, planner *topicadmin.
 	if r.ReplicationFactor != 0 {
 		output.Warn(s.Cmd, "--replication-factor is ignored: it applies to a new topic only")
 	}
-	return planner.PlanAlter(ctx, &present.TopicInfo, topicadmin.Request{Partitions: max(r.Partitions, int32(present.Partitions))})
+	return planner.PlanRepeatedCreate(ctx, &present.TopicInfo, r)
 }
 
 // sameConfig refuses to change a topic for somebody who wanted to create one: a script that runs twice must not make

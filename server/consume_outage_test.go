@@ -111,27 +111,44 @@ func TestConsumingInAGroupCommitsAfterARestart(t *testing.T) {
 	})
 }
 
-func TestConsumeReportsThatItWaitsForAnOpenTransaction(t *testing.T) {
-	testbed.Run(t, func(t *testbed.Bed) {
-		s := t.StartReadyNode(t.NodeConfig())
-		createTopic(t, s, "orders", 1, nil)
-		producer := kafkaClient(t, s, kgo.TransactionalID("slow"))
-		require.NoError(t, producer.BeginTransaction())
-		time.AfterFunc(5*time.Second, func() { producer.Produce(t.Context(), &kgo.Record{Topic: "orders", Value: []byte("pending")}, nil) })
-		client, err := kafkaclient.ConnectThrough(t.Context(), "test", func() (net.Conn, error) {
-			return t.Dial(s.Addresses().Kafka.Advertised)
+func TestConsumeWaitsForAnOpenTransaction(t *testing.T) {
+	for position, want := range map[string]string{"start": "pending", "1": "later", "end": "pending"} {
+		t.Run(position, func(t *testing.T) {
+			testbed.Run(t, func(t *testbed.Bed) {
+				warning, printed := consumeBehindTransaction(t, position)
+				require.Contains(t, warning, "2 offsets of topic orders are behind an open transaction, and are read when it ends")
+				require.Equal(t, want, printed)
+			})
 		})
-		require.NoError(t, err)
-		defer client.Close()
-		var out bytes.Buffer
-		require.NoError(t, client.Consume(t.Context(), &out, kafkaclient.ConsumeOptions{
-			Topic: "orders", Count: 1, ReadCommitted: true,
-			Format: func(line []byte, r *kgo.Record, _ int) []byte { return append(line, r.Value...) },
-			Warn: func(text string) {
-				out.WriteString(text + "\n")
-				require.NoError(t, producer.EndTransaction(t.Context(), kgo.TryCommit))
-			},
-		}))
-		require.Regexp(t, "^1 offsets of topic orders are behind an open transaction, and are read when it ends.*\npending$", out.String())
-	})
+	}
+}
+
+// consumeBehindTransaction reads one record of a topic with an open transaction, and commits the transaction at the first warning. For
+// the position "end", the transaction opens while the consumer is idle.
+func consumeBehindTransaction(t *testbed.Bed, position string) (warning, printed string) {
+	s := t.StartReadyNode(t.NodeConfig())
+	createTopic(t, s, "orders", 1, nil)
+	producer := kafkaClient(t, s, kgo.TransactionalID("slow"), kgo.DefaultProduceTopic("orders"))
+	require.NoError(t, producer.BeginTransaction())
+	write := func() { producer.ProduceSync(t.Context(), kgo.StringRecord("pending"), kgo.StringRecord("later")) }
+	if position == "end" {
+		time.AfterFunc(5*time.Second, write)
+	} else {
+		write()
+	}
+	client, err := kafkaclient.ConnectThrough(t.Context(), "reader", func() (net.Conn, error) { return t.Dial(s.Addresses().Kafka.Advertised) })
+	require.NoError(t, err)
+	defer client.Close()
+	from, err := kafkaclient.ParsePosition(position, time.Now())
+	require.NoError(t, err)
+	var out strings.Builder
+	require.NoError(t, client.Consume(t.Context(), &out, kafkaclient.ConsumeOptions{
+		Topic: "orders", From: from, Count: 1, ReadCommitted: true,
+		Format: func(line []byte, r *kgo.Record, _ int) []byte { return append(line, r.Value...) },
+		Warn: func(text string) {
+			warning = text
+			require.NoError(t, producer.EndTransaction(t.Context(), kgo.TryCommit))
+		},
+	}))
+	return warning, out.String()
 }

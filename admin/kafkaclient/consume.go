@@ -105,7 +105,7 @@ func (c *Client) newConsumer(ctx context.Context, out io.Writer, o ConsumeOption
 		return nil, err
 	}
 	var withUnstable map[string]map[int32]span
-	if o.ReadCommitted && o.UntilEnd { // first, so that records which arrive meanwhile do not pass for unstable ones
+	if o.ReadCommitted { // first, so that records which arrive meanwhile do not pass for unstable ones
 		var err error
 		if withUnstable, err = c.spans(ctx, false, o.Topic); err != nil {
 			return nil, err
@@ -115,19 +115,26 @@ func (c *Client) newConsumer(ctx context.Context, out io.Writer, o ConsumeOption
 	if err != nil {
 		return nil, err
 	}
-	if doubt := o.From.overshoot(o.Topic, only(spans[o.Topic], o.Partitions), time.Now()); doubt != "" {
+	// A start may be behind an open transaction. Only a number of records before the end counts from the last stable offset.
+	startWithin := only(spans[o.Topic], o.Partitions)
+	if o.ReadCommitted && !o.From.countsRecords() {
+		startWithin = only(withUnstable[o.Topic], o.Partitions)
+	}
+	if doubt := o.From.overshoot(o.Topic, startWithin, time.Now()); doubt != "" {
 		o.Warn(doubt)
 	}
 	r := &consumer{ConsumeOptions: o, client: c, out: out, spans: spans[o.Topic], next: map[int32]int64{}, lookAt: time.Now().Add(idleTime)}
 	r.deletedBelow = map[int32]int64{}
 	r.unreadableAt = map[int32]int64{}
-	if r.starts, err = c.resolve(ctx, o.Topic, only(r.spans, o.Partitions), o.From, o.ReadCommitted); err != nil {
+	if r.starts, err = c.resolve(ctx, o.Topic, startWithin, o.From, o.ReadCommitted); err != nil {
 		return nil, err
 	}
 	if err := r.applyUntil(ctx, withUnstable[o.Topic]); err != nil {
 		return nil, err
 	}
-	r.warnOfUnstableEnd(withUnstable[o.Topic])
+	if o.UntilEnd {
+		r.warnOfUnstableEnd(withUnstable[o.Topic])
+	}
 	r.decompressor = &recordbatch.Decompressor{MaxBytes: maxBatchMemory}
 	// Transaction markers are not printed, but a partition may end in one.
 	options := []kgo.Opt{kgo.KeepControlRecords(), kgo.FetchIsolationLevel(isolationLevel(o.ReadCommitted)),

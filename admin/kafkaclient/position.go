@@ -79,6 +79,9 @@ func parseTime(text string, now time.Time) (time.Time, bool) {
 	return time.Time{}, false
 }
 
+// countsRecords reports whether the position is a number of records before the end.
+func (at Position) countsRecords() bool { return at.kind == beforeEnd && at.n > 0 }
+
 // Precedes reports whether a position is certainly before another one. Positions of different kinds are not comparable.
 func (at Position) Precedes(other Position) bool {
 	if at.kind == beforeEnd {
@@ -155,7 +158,7 @@ func only(spans map[int32]span, partitions []int32) map[int32]span {
 func (c *Client) resolve(
 	ctx context.Context, topic string, spans map[int32]span, at Position, committed bool,
 ) (offsets map[int32]int64, err error) {
-	if at.kind == beforeEnd && at.n > 0 {
+	if at.countsRecords() {
 		return acrossFailover(ctx, func() (map[int32]int64, error) { return c.tails(ctx, topic, spans, at.n, committed) })
 	}
 	var byTime kadm.ListedOffsets

@@ -101,7 +101,7 @@ func byLag(a, b GroupLag) int {
 }
 
 // scanGroups computes the lag of every group, and sorts the groups by it, highest first. One group may span several
-// transactions.
+// transactions. All time lags refer to the same moment, so that groups with equal lags keep their order from one survey to the next.
 func (sc *scan) scanGroups() error {
 	var from string
 	var sum GroupLag
@@ -117,7 +117,7 @@ func (sc *scan) scanGroups() error {
 				next = &store.LogKey{}
 			}
 			from = id
-			if next, err = sc.lags(tx, id, g, *next, &sc.rowsLeft, sc.now(), sum.add); err != nil || next != nil {
+			if next, err = sc.lags(tx, id, g, *next, &sc.rowsLeft, all.SurveyedAt, sum.add); err != nil || next != nil {
 				return false, err
 			}
 			all.Groups = append(all.Groups, sum)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"time"
 
 	"github.com/cpnode/cpnode/access"
 	"github.com/cpnode/cpnode/api/console"
@@ -34,6 +35,9 @@ func (s *Server) clientProblems(ctx context.Context, identity *access.Identity, 
 	return all, err
 }
 
+// shortestProblemPeriod is the least time that the counts of a running broker cover.
+const shortestProblemPeriod = 5 * time.Minute
+
 // problemsOfBrokers concatenates the reports of all brokers. All lists are incomplete while the report of a broker is missing.
 func problemsOfBrokers(c *console.Cluster) (all console.ClientProblems) {
 	isMember := func(b *console.Broker) bool {
@@ -43,6 +47,7 @@ func problemsOfBrokers(c *console.Cluster) (all console.ClientProblems) {
 		switch {
 		case b.Usage != nil && b.Usage.Flows != nil:
 			all.Add(&b.Usage.Flows.Problems)
+			all.RecentStart = all.RecentStart || b.Usage.Long.Ms < shortestProblemPeriod.Milliseconds()
 		case b.Usage == nil && (isMember(&b) || b.Diskless && !b.Fenced):
 			all.Incomplete = console.IncompleteProblems{Rejected: true, Throttled: true, Failed: true}
 		}

@@ -55,7 +55,7 @@ func TestWebUIShowsRejectionsAndThrottlingOfAllBrokers(t *testing.T) {
 		require.ErrorIs(t, keyless.FirstErr(), kerr.InvalidRecord)
 		t.Eventually("the throttling is reported", func() bool { return len(problemsOf("other").Throttled) == 1 })
 
-		require.Equal(t, console.ClientProblems{Rejected: []console.Rejection{ofTeam}}, problemsOf("team"))
+		require.Equal(t, console.ClientProblems{Rejected: []console.Rejection{ofTeam}, RecentStart: true}, problemsOf("team"))
 		all := problemsOf("operator")
 		require.ElementsMatch(t, []console.Rejection{
 			ofTeam, {Reason: "unauthorized", Batches: 2}, {Topic: "secret", Reason: "missing_key", Batches: 1},

@@ -9,6 +9,8 @@ type ClientProblems struct {
 	Failed    []FailedRecords `json:"failed,omitempty"`
 	// Incomplete marks the lists that omit some counts. Their counts are lower bounds, and a missing row does not mean zero.
 	Incomplete IncompleteProblems `json:"incomplete,omitzero"`
+	// RecentStart is set in a sum if a broker has run for less than five minutes. The counts from before its start are lost.
+	RecentStart bool `json:"recent_start,omitzero"`
 }
 
 // IncompleteProblems has a flag for each list of ClientProblems.

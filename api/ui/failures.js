@@ -5,7 +5,7 @@
 import { h, set } from './dom.js';
 import { about, atLeast, capital, dash, exact } from './format.js';
 import { facts, link, name, prose, section, tag, to } from './parts.js';
-import { problems } from './problems.js';
+import { problems, sinceStart } from './problems.js';
 
 const period = 'in the last 5 to 10 min';
 
@@ -14,8 +14,8 @@ const recent = (group, event) => problems.value?.failed?.find(f => f.group_id ==
 
 const isIncomplete = () => problems.value?.incomplete?.failed;
 
-/** @param {string} group @param {string} event */
-const figure = (group, event) => (problems.value ? atLeast(exact(recent(group, event)), isIncomplete()) : dash);
+/** @param {string} group @param {string} event @param {boolean} hasHiddenTopics */
+const figure = (group, event, hasHiddenTopics) => (problems.value ? atLeast(exact(recent(group, event)), hasHiddenTopics || isIncomplete()) : dash);
 
 /** Failed records are finished, so they do not count as lag. @param {string} group */
 export function failureTag(group) {
@@ -24,18 +24,18 @@ export function failureTag(group) {
   return set(tag('degraded', `${atLeast(about(failed), isIncomplete())} failed`), { title: `Records that were rejected or reached the delivery limit ${period}.` });
 }
 
-/** @param {string} group @param {DeadLetters} d @returns {[string, Child][]} */
-const deadLetterFacts = (group, d) => [
-  ['Dead-lettered', figure(group, 'dead_lettered')], ['Waiting now', atLeast(exact(d.waiting), d.incomplete)],
+/** @param {string} group @param {DeadLetters} d @param {boolean} hasHiddenTopics @returns {[string, Child][]} */
+const deadLetterFacts = (group, d, hasHiddenTopics) => [
+  ['Dead-lettered', figure(group, 'dead_lettered', hasHiddenTopics)], ['Waiting now', atLeast(exact(d.waiting), hasHiddenTopics || d.incomplete)],
   ['Dead-letter topic', link(to('topic', { name: d.topic, field: 'header.__dlq.errors.group', filter: group }), name(d.topic))],
 ];
 
-/** @param {string} group @param {DeadLetters | undefined} d */
-export const failureSection = (group, d) => section('Failed records',
-  [capital(period), isIncomplete() && '; the counts of some brokers are missing'],
+/** @param {string} group @param {DeadLetters | undefined} d @param {boolean} hasHiddenTopics */
+export const failureSection = (group, d, hasHiddenTopics) => section('Failed records',
+  [capital(period), sinceStart(), isIncomplete() && '; the counts of some brokers are missing', hasHiddenTopics && '; only in the topics that you may describe'],
   d?.problem && h('p.caveat', prose(`${capital(d.problem)}.`)),
   h('div.card.pairs', facts([
-    ['Rejected', figure(group, 'rejected')], ['At the delivery limit', figure(group, 'exhausted')],
-    ...(d ? deadLetterFacts(group, d) : []),
+    ['Rejected', figure(group, 'rejected', hasHiddenTopics)], ['At the delivery limit', figure(group, 'exhausted', hasHiddenTopics)],
+    ...(d ? deadLetterFacts(group, d, hasHiddenTopics) : []),
   ])),
   !d && h('p.note.legend', prose('Failed records are dropped. To keep them, set `errors.deadletterqueue.topic.name` in the group’s configuration.')));

@@ -200,10 +200,10 @@ export function groupView(query) {
   const configSection = () => section('Configuration', `Defaults are those of ${thisNode()}`, from(configs, configTable));
   /** @param {GroupLag} l */
   const body = l => {
-    const m = membership.value;
+    const m = membership.value, hasHiddenTopics = l.summary.some(g => g.trend === 'unknown');
     return [
       h('div', l.summary.map(g => summary({ ...g, ...totals(l) }, l.now_ms, membership.value))),
-      h('div', m?.not_ready && h('p.caveat', h('b', 'Not ready. '), m.not_ready), m?.type === 'share' && failureSection(id, m.dead_letters)),
+      h('div', m?.not_ready && h('p.caveat', h('b', 'Not ready. '), m.not_ready), m?.type === 'share' && failureSection(id, m.dead_letters, hasHiddenTopics)),
       h('div', partitions(l, m)), h('div', trashedSection(l.trashed ?? [], m)), historySection(history, charts),
       h('div', from(membership, m => memberSection(m, l))),
       (['consumer', 'share', 'streams'].includes(m?.type ?? '') || hasOwnConfig()) && configSection(),

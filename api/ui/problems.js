@@ -8,8 +8,10 @@ import { atLeast, exact, span } from './format.js';
 import { link, name, prose, section, to } from './parts.js';
 import { searchable } from './sorting.js';
 
+export const sinceStart = () => (problems.value?.recent_start ? ', or since a broker started' : '');
+
 /** @param {boolean | undefined} incomplete */
-const scope = incomplete => `Last 5 to 10 min${incomplete ? '; some counts are missing, so there may be more rows' : ''}`;
+const scope = incomplete => `Last 5 to 10 min${sinceStart()}${incomplete ? '; some counts are missing, so there may be more rows' : ''}`;
 
 /** @type {Feed<ClientProblems>} */
 export const problems = new Feed(() => ask('client-problems'), () => 5000);

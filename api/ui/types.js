@@ -100,7 +100,7 @@
  * @typedef {{rejected?: {topic: string, reason: string, batches: number}[],
  *   throttled?: {user: string, request: string, ms: number}[],
  *   failed?: {group_id: string, event: string, records: number}[],
- *   incomplete?: {rejected?: boolean, throttled?: boolean, failed?: boolean}}} ClientProblems
+ *   incomplete?: {rejected?: boolean, throttled?: boolean, failed?: boolean}, recent_start?: boolean}} ClientProblems
  * @typedef {{user: string, sees_cluster: boolean, sees_all_topics: boolean, sees_all_groups: boolean, sees_all_subjects: boolean,
  *   actions: string[]}} Viewer
  * @typedef {{brokers: Broker[], nodes: {id: string, zone: string, usage: Usage | null}[]}} Cluster

@@ -54,6 +54,8 @@ type failedRecords struct {
 	DeadLettered int64 `json:"dead_lettered"`
 	// Incomplete means that the counts are lower bounds.
 	Incomplete bool `json:"incomplete,omitzero"`
+
+	recentStart bool // as in console.ClientProblems
 }
 
 // failures sums the failed records in the topics that the user may describe. If the node does not respond, it warns and returns nil.
@@ -69,7 +71,10 @@ func (f *source) failures(ctx context.Context, id string) *failedRecords {
 			byEvent[row.Event] += row.Records
 		}
 	}
-	return &failedRecords{byEvent["rejected"], byEvent["exhausted"], byEvent["dead_lettered"], problems.Incomplete.Failed}
+	return &failedRecords{
+		Rejected: byEvent["rejected"], Exhausted: byEvent["exhausted"], DeadLettered: byEvent["dead_lettered"],
+		Incomplete: problems.Incomplete.Failed, recentStart: problems.RecentStart,
+	}
 }
 
 // explain adds the reason that a streams group is not ready, and a share group's failed records and dead-letter status. If no
@@ -113,9 +118,8 @@ func printStatus(p *output.Printer, g *describedGroup) {
 	if g.NotReady != "" {
 		p.Linef("\nnot ready: %s", g.NotReady)
 	}
-	if f := g.Failed; f != nil && *f != (failedRecords{}) {
-		p.Linef("\nfailed records in the last 5 to 10 minutes: %s%d rejected, %d at the delivery limit, %d dead-lettered",
-			atLeastIf(f.Incomplete), f.Rejected, f.Exhausted, f.DeadLettered)
+	if g.Failed != nil {
+		g.Failed.print(p)
 	}
 	d := g.DeadLetters
 	if d == nil {
@@ -125,6 +129,20 @@ func printStatus(p *output.Printer, g *describedGroup) {
 	if d.Problem != "" {
 		p.Linef("  %s", strings.ReplaceAll(d.Problem, "`cpnode ", "`"+cli.Program+" "))
 	}
+}
+
+// print prints nothing if no record is known to have failed, and no count is missing.
+func (f *failedRecords) print(p *output.Printer) {
+	if f.Rejected+f.Exhausted+f.DeadLettered == 0 && !f.Incomplete {
+		return
+	}
+	period := "in the last 5 to 10 minutes"
+	if f.recentStart {
+		period += ", or since a broker started"
+	}
+	bound := atLeastIf(f.Incomplete)
+	p.Linef("\nfailed records %s: %s%d rejected, %s%d at the delivery limit, %s%d dead-lettered",
+		period, bound, f.Rejected, bound, f.Exhausted, bound, f.DeadLettered)
 }
 
 func atLeastIf(isLowerBound bool) string {

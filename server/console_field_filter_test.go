@@ -18,6 +18,7 @@ func testFieldFilter(t *testbed.Bed, s *server.Server) {
 			Headers: []kgo.RecordHeader{{Key: "a.b", Value: []byte("web")}}},
 		{Key: []byte("adam"), Value: []byte("status: paid")},
 		{Key: []byte("ada")},
+		{Value: []byte(`{"price": 10.0, "name": "Zo\u00eb M\u00fcller", "firm": "AT\u0026T", "url": "a\/b"}`)},
 	}
 	for _, r := range records {
 		r.Topic = "fields"
@@ -35,6 +36,14 @@ func testFieldFilter(t *testbed.Bed, s *server.Server) {
 		{"status", "", []int64{0, 1}},
 		{"items", "", []int64{0}},
 		{"items.sku", "milk", []int64{0}},
+		{"$.items[1].sku", "milk", []int64{0}},
+		{"items[*].sku", "milk", []int64{0}},
+		{"items.0.sku", "milk", nil},
+		{"price", "10", []int64{5}},
+		{"price", "1", nil},
+		{"", "Müller", []int64{5}},
+		{"", "at&t", []int64{5}},
+		{"", "a/b", []int64{5}},
 		{"key", "ada", []int64{0, 4}},
 		{"key.id", "7", []int64{1}},
 		{"value.key", "x", []int64{1}},

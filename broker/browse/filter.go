@@ -1,10 +1,10 @@
 package browse
 
 import (
+	"bytes"
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/cpnode/cpnode/api/console"
 	"github.com/cpnode/cpnode/internal/kafka/recordbatch"
@@ -29,6 +29,8 @@ type filter struct {
 	// part is inKey, inValue or inHeader, or empty for a search of all text. path is a path in the part's JSON, or the name of a header.
 	part, path  string
 	hasRegistry bool
+	// mayBeEscaped is true if the text has a character that some JSON encoders write as an escape sequence.
+	mayBeEscaped bool
 	// whole reads the records without truncating them to the size of the page, and textSearch finds the text in their JSON.
 	whole, textSearch *recordbatch.Previewer
 }
@@ -36,17 +38,14 @@ type filter struct {
 // newFilter returns nil if a search of the stored bytes finds all matches of a request.
 func newFilter(r *console.RecordsRequest) *filter {
 	f := &filter{
-		text: r.Filter, number: parseNumber(r.Filter), hasRegistry: r.Decode != nil,
+		text: r.Filter, number: parseNumber(r.Filter), hasRegistry: r.Decode != nil, mayBeEscaped: mayBeEscaped(r.Filter),
 		whole: recordbatch.NewPreviewer(console.WholeFieldBytes, ""), textSearch: recordbatch.NewPreviewer(0, r.Filter),
 	}
 	if r.Field != "" {
-		f.part, f.path, _ = strings.Cut(r.Field, ".")
-		if !slices.Contains([]string{inKey, inValue, inHeader}, f.part) {
-			f.part, f.path = inValue, r.Field
-		}
+		f.part, f.path = parseField(r.Field)
 		return f
 	}
-	if searchesSchemas := f.text != "" && f.hasRegistry; searchesSchemas || f.number.isValid {
+	if searchesSchemas := f.text != "" && f.hasRegistry; searchesSchemas || f.number.isValid || f.mayBeEscaped {
 		return f
 	}
 	return nil
@@ -57,9 +56,14 @@ func (f *filter) needs(r *recordbatch.Preview) bool {
 	if f.part != "" || (f.hasRegistry && mayHaveSchema(r)) {
 		return true
 	}
-	isNumber := func(h recordbatch.Head) bool { return f.number.isEncodedAs(h.Bytes) }
-	hasNumber := func(h [2]recordbatch.Head) bool { return isNumber(h[1]) }
-	return isNumber(r.Key) || isNumber(r.Value) || slices.ContainsFunc(r.Headers, hasNumber)
+	isNeeded := func(h recordbatch.Head) bool { return f.number.isEncodedAs(h.Bytes) || f.mayHideText(h.Bytes) }
+	isNeededHeader := func(h [2]recordbatch.Head) bool { return isNeeded(h[1]) }
+	return isNeeded(r.Key) || isNeeded(r.Value) || slices.ContainsFunc(r.Headers, isNeededHeader)
+}
+
+// mayHideText reports whether an escape sequence in JSON can keep a search of the bytes from finding the text.
+func (f *filter) mayHideText(data []byte) bool {
+	return f.mayBeEscaped && bytes.IndexByte(data, '\\') >= 0
 }
 
 func (f *filter) matches(r *console.Record) bool {
@@ -77,7 +81,13 @@ func (f *filter) matches(r *console.Record) bool {
 
 // contains compares the number even if the part was decoded, because the first bytes of a Long can equal the id of a schema.
 func (f *filter) contains(part console.Field) bool {
-	return f.number.isEncodedAs(part.Bytes) || (isDecoded(part) && f.textSearch.Matches(part.Decoded.JSON.Bytes))
+	if f.number.isEncodedAs(part.Bytes) {
+		return true
+	}
+	if isDecoded(part) {
+		part = part.Decoded.JSON
+	}
+	return f.textSearch.Matches(part.Bytes) || (f.mayHideText(part.Bytes) && anyJSONString(part.Bytes, f.textSearch.Matches))
 }
 
 func (f *filter) hasField(part console.Field, path string) bool {

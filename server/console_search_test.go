@@ -156,6 +156,7 @@ func TestSearchCountsTheRecordsThatCannotBeDecoded(t *testing.T) {
 				if c.registry == "" {
 					return
 				}
+				require.Equal(t, 5000, askConsole[console.Export](t, s, "export", fields{"topic": "orders"}).Undecoded)
 				for _, backward := range []bool{false, true} {
 					offsets, unsearched = searchAll(t, s, console.RecordsRequest{Topic: "orders", Filter: "fragile", Limit: 2, Backward: backward})
 					require.Len(t, offsets, 5, "the stored bytes are still searched")

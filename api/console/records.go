@@ -131,6 +131,8 @@ type Export struct {
 	Aborted    int        `json:"aborted"`
 	Pending    int        `json:"pending"`
 	Unsearched Unsearched `json:"unsearched,omitzero"`
+	// Undecoded counts the exported records whose lines have the bytes of a key or value with a schema, but not its JSON.
+	Undecoded int `json:"undecoded"`
 	// Incomplete explains why the export ends before the search does, or is empty.
 	Incomplete string `json:"incomplete,omitempty"`
 }

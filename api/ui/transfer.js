@@ -54,6 +54,7 @@ const describeExport = (e, file) => [
   e.incomplete && `The export is incomplete, because ${e.incomplete}.`,
   e.aborted > 0 && `It omits ${count(e.aborted, 'aborted record')}.`,
   e.pending > 0 && `It omits ${count(e.pending, 'record')} whose transaction may still be open.`,
+  e.undecoded > 0 && `The file has the bytes of ${count(e.undecoded, 'record')} that could not be decoded with a schema, but not the JSON.`,
   e.unsearched && describeUnsearched(e.unsearched),
 ].filter(Boolean).join(' ');
 

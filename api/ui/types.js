@@ -80,7 +80,7 @@
  *   assigned: {topic: string, partitions: number[]}[],
  *   tasks?: Record<'active' | 'standby', {subtopology: string, partitions: number[]}[]>}[],
  *   not_ready?: string, dead_letters?: DeadLetters}} Membership
- * @typedef {{lines: string, records: number, aborted: number, pending: number, unsearched?: Unsearched, incomplete?: string}} Export
+ * @typedef {{lines: string, records: number, aborted: number, pending: number, undecoded: number, unsearched?: Unsearched, incomplete?: string}} Export
  * @typedef {{topic: string, waiting: number, incomplete?: boolean, problem?: string}} DeadLetters
  * @typedef {{count: number, failed: number, micros: number}} Requests
  * @typedef {{ms: number, produced_bytes: number, inline_bytes: number, fetched_bytes: number, put: Requests, get: Requests,

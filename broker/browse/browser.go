@@ -133,7 +133,8 @@ func (s *scan) wholePartitions(tx *store.ReadTx, id store.TopicID) (all []consol
 	}
 	err = tx.LogsOfTopic(id, -1, func(k store.LogKey, l *store.Log) (bool, error) {
 		if len(all) == console.MaxPartitions {
-			return false, ops.Errorf(ops.InvalidRequest, "partition: choose one, since the topic has more than %d", console.MaxPartitions)
+			return false, ops.Errorf(ops.InvalidRequest,
+				"partition: choose one, since the topic has more than %d; cpnode topic consume reads all partitions", console.MaxPartitions)
 		}
 		if !l.Deleted {
 			all = append(all, console.Range{Partition: k.Partition, From: r.Offset, To: -1})

@@ -130,6 +130,11 @@ func (f *file) add(r *console.Record) string {
 	}
 	f.size += len(line)
 	f.lines = append(f.lines, line)
+	lacksKey := r.Key.Decoded != nil && decoded.KeyJSON == nil
+	lacksValue := r.Value.Decoded != nil && decoded.ValueJSON == nil
+	if lacksKey || lacksValue {
+		f.Undecoded++
+	}
 	return ""
 }
 

@@ -77,7 +77,7 @@ func (d *pageDecoder) field(ctx context.Context, record *kgo.Record, part serde.
 	case int64(len(f.Bytes)) < f.Size:
 		return &console.Decoded{Problem: "only its beginning is loaded"}
 	case ctx.Err() != nil:
-		return &console.Decoded{Problem: "the page took too long to decode"}
+		return &console.Decoded{Problem: "decoding timed out; the schema registry may be unavailable"}
 	case d.jsonBytes > maxDecodedBytes:
 		return &console.Decoded{Problem: "the page is too large to decode"}
 	}

@@ -104,10 +104,10 @@ export const withLocalTimes = text => text.replace(/(?<![\w/=-])\d{4}-\d\d-\d\dT
 /** To the minute. @param {number} ms since 1970 */
 export const timeOfDay = ms => `${moment(ms).slice(11, 16)} ${zone(ms)}`;
 
-/** A time that somebody has set, in its largest unit. @param {number} ms */
+/** A time that somebody has set, in the largest unit that divides it. @param {number} ms */
 function duration(ms) {
   const [unitMs, one, many] = /** @type {[number, string, string][]} */ ([[86_400_000, 'day', 'days'], [3_600_000, 'hour', 'hours'], [60_000, 'min', 'min'], [1000, 's', 's']])
-    .find(([length]) => ms >= length) ?? [1, 'ms', 'ms'];
+    .find(([length]) => ms >= length && ms % length === 0) ?? [1, 'ms', 'ms'];
   return count(ms / unitMs, one, many);
 }
 

@@ -158,7 +158,7 @@ func printCrossZoneClients(p *output.Printer, clients []cost.Client, money func(
 		p.Row(output.OrDash(c.ClientID), output.OrDash(c.Zone), output.Size(c.ProducePerSecond+c.FetchPerSecond)+"/s", money(c.Cents),
 			c.Cure)
 	}
-	p.Table("CLIENT", "ZONE", "TRAFFIC", "COST", "CURE")
+	p.Table("CLIENT", "ZONE", "TRAFFIC", "COST", "REMEDY")
 }
 
 func printCostSummary(p *output.Printer, e *cost.Estimate, total string) {

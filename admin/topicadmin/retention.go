@@ -1,7 +1,6 @@
 package topicadmin
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,86 +16,103 @@ import (
 )
 
 // The estimates of one Planner share a time budget, so that neither many topics nor a slow object store can hold up a change. After
-// recordBudget they count only whole batches, which needs no object store. After batchBudget no further estimate begins.
+// recordBudget they use only the batches in the state, which needs no object store. After batchBudget they use only the logs' offsets.
 const recordBudget, batchBudget = 5 * time.Second, 15 * time.Second
-
-var errOverBudget = errors.New("the time for estimates is used up")
 
 // expired estimates the records of a topic that are beyond its retention.
 type expired struct {
-	records int64
+	// least and most differ only if some records could not be counted. whyUncounted then has the reason.
+	least, most  int64
+	whyUncounted string
 	// inWholeBatches counts the records whose whole batch is too old. Retention deletes the other records later.
 	inWholeBatches int64
-	// unchecked is why the records that share a batch with newer records were not counted, or nil.
-	unchecked error
 }
 
-// reviewRetention adds a loss if the new config lets retention delete more records than the present config does.
+// cutoff locates the first record of a log that retention.ms keeps.
+type cutoff struct {
+	// batch and timestamp are the first offset and the largest timestamp of the record's batch.
+	batch, timestamp int64
+	// The record's offset is at least low, and at most high.
+	low, high int64
+}
+
+// estimate counts the expired records of one topic.
+type estimate struct {
+	plane UserPlane
+	topic *ops.DescribeTopicResponse
+	now   time.Time
+	// spent is the part of the time budget that earlier topics have used.
+	spent time.Duration
+	// shortensAge is false if only retention.bytes keeps less. The ages of single records then do not matter.
+	shortensAge bool
+}
+
+// reviewRetention adds a loss if the new config lets retention delete more records than the present config does, or might do so. Records
+// that could not be counted are a loss too, because a check that could not look must not pass.
 func (p *Planner) reviewRetention(ctx context.Context, c *Change, t *ops.DescribeTopicResponse) error {
-	if p.estimating >= batchBudget {
-		c.Warnf(review.Unchecked, "retention may delete records of topic %s, which were not counted: %v", t.TopicName, errOverBudget)
-		return nil
-	}
 	config := map[string]string{}
 	maps.Copy(config, t.Config)
 	maps.Copy(config, c.changedConfig())
-	now := time.Now()
-	defer func() { p.estimating += time.Since(now) }()
-	after, err := p.countExpired(ctx, t, config, now)
-	if err != nil {
-		return err
-	}
-	if after.unchecked != nil {
-		c.Warnf(review.Unchecked, "retention may also delete records of topic %s that share a batch with newer records, "+
-			"which could not be counted: %v", t.TopicName, after.unchecked)
-	}
-	if after.records == 0 {
+	lowers := func(key string) bool { return keepsLess(key, Setting(t.Config, key), Setting(config, key)) }
+	e := &estimate{plane: p.Plane, topic: t, now: time.Now(), spent: p.estimating}
+	e.shortensAge = lowers(topicconfig.RetentionMs.Name) || !topicconfig.HasCleanupPolicy(t.Config, topicconfig.PolicyDelete)
+	if !e.shortensAge && !lowers(topicconfig.RetentionBytes.Name) {
 		return nil
 	}
-	before, err := p.countExpired(ctx, t, t.Config, now)
-	if err != nil || after.records <= before.records {
+	defer func() { p.estimating += time.Since(e.now) }()
+	after, err := e.countExpired(ctx, config)
+	if err != nil || after.most == 0 {
 		return err
 	}
-	c.LostRecords = after.records
-	sentence := fmt.Sprintf("With this change, retention permanently deletes about %s of topic %s.",
-		words.Counted(after.records, "record"), t.TopicName)
-	if after.records > after.inWholeBatches {
-		sentence += " Retention deletes whole batches, so the deletion may come later."
+	before, err := e.countExpired(ctx, t.Config)
+	if err != nil || after.most <= before.least {
+		return err
 	}
-	c.AddLoss(review.RetentionLoss, sentence)
+	c.LostRecords = after.most
+	c.AddLoss(review.RetentionLoss, after.describe(t.TopicName))
 	return nil
 }
 
-// countExpired estimates the records that a config's retention does not keep. now is when the topic's estimate began.
-func (p *Planner) countExpired(
-	ctx context.Context, t *ops.DescribeTopicResponse, config map[string]string, now time.Time,
-) (expired, error) {
-	var e expired
-	if !topicconfig.HasCleanupPolicy(config, topicconfig.PolicyDelete) {
-		return e, nil
+func (e expired) describe(topic string) string {
+	most := words.Counted(e.most, "record") + " of topic " + topic
+	uncounted := " Some records were not counted, because " + e.whyUncounted + "."
+	switch {
+	case e.least == 0:
+		return "With this change, retention may permanently delete up to " + most + "." + uncounted
+	case e.least < e.most:
+		return fmt.Sprintf("With this change, retention permanently deletes at least %s, and up to %s.%s",
+			words.Counted(e.least, "record"), most, uncounted)
 	}
-	keptBatches := make([]int64, len(t.Logs))
-	keptRecords := keptBatches
-	if ms := topicconfig.RetentionMs.Of(config); ms >= 0 && ms < now.UnixMilli() {
-		var err error
-		if keptBatches, err = p.firstKeptBatches(ctx, t, now.UnixMilli()-ms); err != nil {
-			return e, err
+	sentence := "With this change, retention permanently deletes about " + most + "."
+	if e.most > e.inWholeBatches {
+		sentence += " Retention deletes whole batches, so the deletion may come later."
+	}
+	return sentence
+}
+
+// countExpired estimates the records that a config's retention does not keep.
+func (e *estimate) countExpired(ctx context.Context, config map[string]string) (sum expired, err error) {
+	if !topicconfig.HasCleanupPolicy(config, topicconfig.PolicyDelete) {
+		return sum, nil
+	}
+	cutoffs := make([]cutoff, len(e.topic.Logs))
+	if ms := topicconfig.RetentionMs.Of(config); ms >= 0 && ms < e.now.UnixMilli() {
+		if sum.whyUncounted, err = e.findCutoffs(ctx, cutoffs, e.now.UnixMilli()-ms); err != nil {
+			return sum, err
 		}
-		reading, cancel := context.WithDeadlineCause(ctx, now.Add(recordBudget-p.estimating), errOverBudget)
-		defer cancel()
-		keptRecords, e.unchecked = p.firstKeptRecords(reading, t, now.UnixMilli()-ms, keptBatches)
 	}
 	maxBytes := topicconfig.RetentionBytes.Of(config)
-	for i, l := range t.Logs {
-		records := recordsBelow(&l, keptRecords[i])
+	for i, l := range e.topic.Logs {
+		var bySize int64
 		if maxBytes >= 0 && l.ByteSize > maxBytes { // as if all records had the same size
 			excess := float64(l.ByteSize-maxBytes) / float64(l.ByteSize)
-			records = max(records, int64(float64(recordsBelow(&l, l.HighWatermark))*excess))
+			bySize = int64(float64(recordsBelow(&l, l.HighWatermark)) * excess)
 		}
-		e.records += records
-		e.inWholeBatches += recordsBelow(&l, keptBatches[i])
+		sum.least += max(bySize, recordsBelow(&l, cutoffs[i].low))
+		sum.most += max(bySize, recordsBelow(&l, cutoffs[i].low), recordsBelow(&l, cutoffs[i].high))
+		sum.inWholeBatches += recordsBelow(&l, cutoffs[i].batch)
 	}
-	return e, nil
+	return sum, nil
 }
 
 // recordsBelow counts the records that a log still has below an offset.
@@ -108,22 +124,56 @@ func recordsBelow(l *ops.LogInfo, offset int64) int64 {
 	return max(records, 0)
 }
 
-// firstKeptBatches returns, for each log, the offset of the first batch that has a record at or after a time, or else the log's end.
-func (p *Planner) firstKeptBatches(ctx context.Context, t *ops.DescribeTopicResponse, since int64) (kept []int64, _ error) {
-	for logs := range slices.Chunk(t.Logs, PageRows) {
-		request := &ops.ListOffsetsRequest{}
-		for _, l := range logs {
-			request.Requests = append(request.Requests, ops.ListOffset{TopicID: t.TopicID, Partition: l.Partition, Timestamp: since})
+// findCutoffs fills in, for each log, the cutoff of the first record at or after a time. whyInexact is empty if it has found all offsets.
+func (e *estimate) findCutoffs(ctx context.Context, cutoffs []cutoff, since int64) (whyInexact string, _ error) {
+	if e.spent >= batchBudget {
+		for i, l := range e.topic.Logs {
+			if e.shortensAge {
+				cutoffs[i].high = l.HighWatermark
+			}
 		}
-		response, err := p.Plane.ListOffsets(ctx, request)
+		return "the time for estimates was used up", nil
+	}
+	batches, err := e.firstBatches(ctx, func(int) int64 { return since })
+	if err != nil {
+		return "", err
+	}
+	for i, b := range batches {
+		cutoffs[i] = cutoff{batch: b.Offset, timestamp: b.Timestamp, low: b.Offset, high: b.Offset}
+	}
+	if !e.shortensAge {
+		return "", nil
+	}
+	// The state has only the largest timestamp of each batch. The batch at the cutoff ends before the first newer batch, and at least one
+	// of its records is kept.
+	newer, err := e.firstBatches(ctx, func(i int) int64 { return max(cutoffs[i].timestamp+1, since) })
+	if err != nil {
+		return "", err
+	}
+	for i, b := range newer {
+		cutoffs[i].high = max(cutoffs[i].low, b.Offset-1)
+	}
+	return e.readCutoffs(ctx, cutoffs, since), ctx.Err()
+}
+
+// firstBatches returns, for each log, the first batch that has a record at or after a time, or else the log's end.
+func (e *estimate) firstBatches(ctx context.Context, sinceOfLog func(int) int64) (batches []ops.ListedOffset, _ error) {
+	for logs := range slices.Chunk(e.topic.Logs, PageRows) {
+		request := &ops.ListOffsetsRequest{}
+		for i, l := range logs {
+			since := sinceOfLog(len(batches) + i)
+			request.Requests = append(request.Requests, ops.ListOffset{TopicID: e.topic.TopicID, Partition: l.Partition, Timestamp: since})
+		}
+		response, err := e.plane.ListOffsets(ctx, request)
 		if err != nil {
 			return nil, err
 		}
 		for i, found := range response.Responses {
-			kept = append(kept, offsetOrEnd(found.Offset, &logs[i]))
+			found.Offset = offsetOrEnd(found.Offset, &logs[i])
+			batches = append(batches, found)
 		}
 	}
-	return kept, nil
+	return batches, nil
 }
 
 func offsetOrEnd(offset int64, l *ops.LogInfo) int64 {
@@ -133,36 +183,51 @@ func offsetOrEnd(offset int64, l *ops.LogInfo) int64 {
 	return offset
 }
 
-// firstKeptRecords advances the result of firstKeptBatches to the first record at or after the time. A merged batch can hold all
-// records of a small topic, so the records must be read. It reads a sample of the partitions, and assumes the sample's average
-// for the others. After an error it returns keptBatches.
-func (p *Planner) firstKeptRecords(ctx context.Context, t *ops.DescribeTopicResponse, since int64, keptBatches []int64) ([]int64, error) {
-	request := &console.FirstOffsetsRequest{Topic: t.TopicName, Since: since}
-	var sample []int // indexes of logs
-	for i, l := range t.Logs {
-		if keptBatches[i] < l.HighWatermark && len(sample) < console.MaxSearchedPartitions {
-			sample = append(sample, i)
-			request.Partitions = append(request.Partitions, l.Partition)
+// readCutoffs makes the cutoffs exact while the time budget lasts, and returns why it has stopped early. A merged batch can hold all
+// records of a small topic, so the records must be read. Each request takes partitions from the whole topic, because old records often
+// are in neighboring partitions.
+func (e *estimate) readCutoffs(ctx context.Context, cutoffs []cutoff, since int64) (whyStopped string) {
+	ctx, cancel := context.WithDeadline(ctx, e.now.Add(recordBudget-e.spent))
+	defer cancel()
+	var inexact []int // indexes of logs
+	for i, c := range cutoffs {
+		if c.low < c.high {
+			inexact = append(inexact, i)
 		}
 	}
-	if len(sample) == 0 {
-		return keptBatches, nil
+	requests := (len(inexact) + console.MaxSearchedPartitions - 1) / console.MaxSearchedPartitions
+	for first := range requests {
+		if ctx.Err() != nil {
+			return whyUnread(ctx, ctx.Err())
+		}
+		request := &console.FirstOffsetsRequest{Topic: e.topic.TopicName, Since: since}
+		for n := first; n < len(inexact); n += requests {
+			request.Partitions = append(request.Partitions, e.topic.Logs[inexact[n]].Partition)
+		}
+		found, err := e.plane.FirstOffsets(ctx, request)
+		if err != nil {
+			return whyUnread(ctx, err)
+		}
+		for n, offset := range found.Offsets {
+			i := inexact[first+n*requests]
+			cutoffs[i].low = offsetOrEnd(offset, &e.topic.Logs[i])
+			cutoffs[i].high = cutoffs[i].low
+		}
 	}
-	if ctx.Err() != nil {
-		return keptBatches, context.Cause(ctx)
+	return ""
+}
+
+// whyUnread explains a failure of FirstOffsets, whose own message may have a code or a private route.
+func whyUnread(ctx context.Context, err error) string {
+	switch {
+	case ctx.Err() != nil:
+		return "the object store did not return them in time"
+	case ops.HasCode(err, ops.UnknownOperation):
+		return "the node runs an earlier release"
+	case ops.HasCode(err, ops.Unauthorized):
+		return "that requires the permission describe on the topic"
+	case errors.As(err, new(*ops.Error)):
+		return "the node could not read them from the object store"
 	}
-	found, err := p.Plane.FirstOffsets(ctx, request)
-	if err != nil {
-		return keptBatches, cmp.Or(context.Cause(ctx), err)
-	}
-	kept := slices.Clone(keptBatches)
-	var advanced int64
-	for n, i := range sample {
-		kept[i] = offsetOrEnd(found.Offsets[n], &t.Logs[i])
-		advanced += kept[i] - keptBatches[i]
-	}
-	for i := sample[len(sample)-1] + 1; i < len(kept); i++ {
-		kept[i] += advanced / int64(len(sample))
-	}
-	return kept, nil
+	return "the node did not respond"
 }

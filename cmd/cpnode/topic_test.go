@@ -57,12 +57,13 @@ func TestAlterSaysWhatRetentionWillDelete(t *testing.T) {
 		require.NoError(t, err)
 	}
 
-	week := alter("--config=retention.ms=604800000")
-	require.Equal(t, exitOK, week.code, "nothing is as old: %s", week.stderr)
+	require.Equal(t, exitOK, alter("--config=retention.bytes=1000000").code, "the state proves that nothing expires")
+	require.Equal(t, exitOK, alter("--unset=retention.bytes").code)
 	for want, args := range map[string][]string{
-		"permanently deletes about 10 records of topic orders. Continue? [y/N] cpnode: aborted; nothing was changed": {
-			"--config=retention.ms=86400000",
-		},
+		// The batches have no objects, so the ages of their records are unknown.
+		"may permanently delete up to 9 records of topic orders": {"--config=retention.ms=7d"},
+		"at least 10 records, and up to 19 records of topic orders. Some records were not counted, because the node could not read " +
+			"them from the object store. Continue? [y/N] cpnode: aborted; nothing was changed": {"--config=retention.ms=1d"},
 		"deletes about 20 records":                         {"--config=retention.ms=5"},
 		"deletes about 15 records":                         {"--config=retention.bytes=500"},
 		"specify --config KEY=VALUE or --unset KEY":        {},

@@ -71,8 +71,8 @@ export function latency(seconds) {
   return seconds < 1 ? `${Number((seconds * 1000).toPrecision(seconds < 0.1 ? 2 : 3))} ms` : `${about(seconds)} s`;
 }
 
-/** @param {string} text */
-export const capital = text => text.charAt(0).toUpperCase() + text.slice(1);
+/** A text that begins with a key, such as retention.ms, stays as it is. @param {string} text */
+export const capital = text => /^[\w-]+[._]\w/.test(text) ? text : text.charAt(0).toUpperCase() + text.slice(1);
 
 /** @param {number} dollars */
 export function money(dollars) {

@@ -49,7 +49,8 @@ func (b *Broker) findDeadLetterTopic(ctx context.Context, name string) (deadlett
 	case err != nil:
 		return nil, err
 	case info == nil:
-		return nil, fmt.Errorf("the topic does not exist; create it with %s=true", topicconfig.DeadLetterEnable.Name)
+		return nil, fmt.Errorf("the topic does not exist; create it with %s=true, or restore it if it is in the trash",
+			topicconfig.DeadLetterEnable.Name)
 	case !topicconfig.DeadLetterEnable.Of(info.Config):
 		return nil, fmt.Errorf("the topic does not accept dead-letter records; set its %s to true", topicconfig.DeadLetterEnable.Name)
 	}

@@ -1,6 +1,9 @@
 package server
 
 import (
+	"errors"
+	"fmt"
+
 	"github.com/cpnode/cpnode/api/console"
 	"github.com/cpnode/cpnode/internal/kafka/groupconfig"
 	"github.com/cpnode/cpnode/store"
@@ -73,8 +76,25 @@ func (s *Server) deadLetterTopicProblem(tx *store.ReadTx, name string) (string, 
 		return "", err
 	}
 	if !exists {
-		return groupconfig.DeadLetterTopicProblem(name, false, nil), nil
+		return missingDeadLetterTopicProblem(tx, name)
 	}
 	topic, _, err := tx.Topic(id)
 	return groupconfig.DeadLetterTopicProblem(name, true, topic.Config), err
+}
+
+// missingDeadLetterTopicProblem advises restoring a dead-letter topic that it finds in the trash, and otherwise creating the topic.
+func missingDeadLetterTopicProblem(tx *store.ReadTx, name string) (string, error) {
+	const maxSearchedTopics = 10_000
+	var topic store.Topic
+	var topicErr error
+	searched := 0
+	err := tx.Trash(func(id store.TopicID, _ int64) bool {
+		searched++
+		topic, _, topicErr = tx.Topic(id)
+		return topicErr == nil && topic.Name != name && searched < maxSearchedTopics
+	})
+	if topic.Name == name {
+		return fmt.Sprintf("the dead-letter topic %s is in the trash; `cpnode topic undelete %[1]s` restores it", name), err
+	}
+	return groupconfig.DeadLetterTopicProblem(name, false, nil), errors.Join(err, topicErr)
 }

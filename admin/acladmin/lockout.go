@@ -49,12 +49,18 @@ func governsACLs(acl ops.ACL) bool {
 	return acl.ResourceType == ops.ResourceCluster && (operation == access.Alter || operation == access.All)
 }
 
-// warnOfLockout warns if the change may cost the caller the permission to change ACLs: by a new denial, or by the removal of a grant
-// that no requested ACL replaces.
+// hidesACLs reports whether an ACL denies describing the cluster. An ACL is deleted only after it has been listed.
+func hidesACLs(acl ops.ACL) bool {
+	return acl.Permission == ops.Deny && acl.ResourceType == ops.ResourceCluster && access.Operation(acl.Operation) == access.Describe
+}
+
+// warnOfLockout warns if the change may cost the caller the permission to list or change ACLs: by a new denial, or by the removal of a
+// grant that no requested ACL replaces.
 func (p *Planner) warnOfLockout(ctx context.Context, c *Change, requested []ops.ACL) {
 	grants := filter(c.Remove, func(acl ops.ACL) bool { return acl.Permission == ops.Allow && governsACLs(acl) })
 	denials := filter(c.Add, func(acl ops.ACL) bool { return acl.Permission == ops.Deny && governsACLs(acl) })
-	if len(grants)+len(denials) == 0 {
+	hiding := filter(c.Add, hidesACLs)
+	if len(grants)+len(denials)+len(hiding) == 0 {
 		return
 	}
 	caller := p.Caller(ctx)
@@ -62,8 +68,15 @@ func (p *Planner) warnOfLockout(ctx context.Context, c *Change, requested []ops.
 		grants = nil
 	}
 	applies := func(acl ops.ACL) bool { return caller.IsNamedBy(acl) || acl.Principal == PrincipalOf(ops.Wildcard) }
-	if slices.ContainsFunc(slices.Concat(grants, denials), applies) && caller.IsLimited(ctx, p.Plane) {
-		c.Warnf(review.Lockout, "you are logged in as %s, which may lose alter on the cluster and then cannot undo this", caller.User)
+	var lost string
+	switch {
+	case slices.ContainsFunc(slices.Concat(grants, denials), applies):
+		lost = "alter"
+	case slices.ContainsFunc(hiding, applies):
+		lost = "describe"
+	}
+	if lost != "" && caller.IsLimited(ctx, p.Plane) {
+		c.Warnf(review.Lockout, "you are logged in as %s, which may lose %s on the cluster and then cannot undo this", caller.User, lost)
 	}
 }
 

@@ -152,8 +152,7 @@ func (c *ConfigChange) reviewDeadLetterTopic(ctx context.Context, configs Config
 	}
 	config, err := configs.TopicConfig(ctx, topic)
 	warn := func(code review.Code, problem string) {
-		text := "failed records of group " + group + " will wait, because the dead-letter topic " + topic + " " + problem
-		c.Warnings = append(c.Warnings, review.Notice{Code: code, Text: text, Subject: topic})
+		c.Warnings = append(c.Warnings, c.waitWarning(code, topic, problem))
 	}
 	switch {
 	case errors.Is(err, kafkaclient.ErrNoTopic):
@@ -162,6 +161,21 @@ func (c *ConfigChange) reviewDeadLetterTopic(ctx context.Context, configs Config
 		c.Warnf(review.Unchecked, "the dead-letter topic %s was not checked: %v", topic, err)
 	case !topicconfig.DeadLetterEnable.Of(config):
 		warn(review.DeadLetterTopicDisabled, "does not accept dead-letter records")
+	}
+}
+
+func (c *ConfigChange) waitWarning(code review.Code, topic, problem string) review.Notice {
+	text := "failed records of group " + safetext.Name(c.Group) + " will wait, because the dead-letter topic " + topic + " " + problem
+	return review.Notice{Code: code, Text: text, Subject: topic}
+}
+
+// CheckTrash corrects the warning of a missing dead-letter topic if that topic can be restored. Only a node knows the trash, so a
+// ConfigStore cannot report it. isInTrash is called only for a missing topic.
+func (c *ConfigChange) CheckTrash(isInTrash func(topic string) bool) {
+	for i, n := range c.Warnings {
+		if n.Code == review.DeadLetterTopicMissing && isInTrash(n.Subject) {
+			c.Warnings[i] = c.waitWarning(review.DeadLetterTopicInTrash, n.Subject, "is in the trash")
+		}
 	}
 }
 

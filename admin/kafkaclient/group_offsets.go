@@ -54,12 +54,18 @@ type CopyOptions struct {
 	Share *bool
 	// Trashed has the names of the topics in the trash, which the Kafka protocol cannot list.
 	Trashed []string
+	// TrashedOfShareGroup returns the topics in Trashed in which the source, a share group, has offsets. No Kafka request reveals them.
+	TrashedOfShareGroup func() []string
 }
 
 // warnOfTrashedOffsets reports the topics in the trash whose offsets a copy omits.
 func (c *Client) warnOfTrashedOffsets(ctx context.Context, plan *Reset, source *Group, o CopyOptions) error {
-	omitted := o.Trashed // no request reveals whether a share group has offsets in such a topic
-	if len(omitted) > 0 && source.Type != ShareType {
+	var omitted []string
+	switch {
+	case len(o.Trashed) == 0:
+	case source.Type == ShareType:
+		omitted = o.TrashedOfShareGroup()
+	default:
 		err := c.retry(ctx, []string{source.ID}, func() (err error) {
 			omitted, err = c.withheldTopics(ctx, source.ID, o.Trashed)
 			return err

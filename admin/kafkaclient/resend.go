@@ -50,7 +50,10 @@ type ResendOptions struct {
 
 // Resend is a record that is about to be written again.
 type Resend struct {
+	// From is the record that the user has selected, which is the original only with ResendOptions.Original.
 	From Location `json:"from"`
+	// Source is the record that is sent: the original of a dead-letter record, or else From.
+	Source Location `json:"source"`
 	// To has the partition -1 if the key chooses it, and the offset -1, until the record is written.
 	To            Location    `json:"to"`
 	Applied       bool        `json:"applied"`
@@ -60,7 +63,7 @@ type Resend struct {
 
 // Question precedes the write.
 func (r *Resend) Question() string {
-	return fmt.Sprintf("Resend the record at %s to topic %s? Every group that consumes that topic will receive it.", r.From, r.To.Topic)
+	return fmt.Sprintf("Resend the record at %s to topic %s? Every group that consumes that topic will receive it.", r.Source, r.To.Topic)
 }
 
 // PlanResend reads the record, and writes nothing.
@@ -69,7 +72,7 @@ func (c *Client) PlanResend(ctx context.Context, o ResendOptions) (*Resend, erro
 	if err != nil {
 		return nil, err
 	}
-	plan := &Resend{From: o.Location, Record: record}
+	plan := &Resend{From: o.Location, Source: o.Location, Record: record}
 	origin, isDeadLetter := originOf(record)
 	switch {
 	case o.Original && o.Copy:
@@ -82,6 +85,9 @@ func (c *Client) PlanResend(ctx context.Context, o ResendOptions) (*Resend, erro
 		if err := c.chooseSource(ctx, plan, origin, o); err != nil {
 			return nil, err
 		}
+	}
+	if o.Original {
+		plan.From = origin
 	}
 	if err := c.warnOfTransaction(ctx, plan); err != nil {
 		return nil, err
@@ -132,10 +138,10 @@ func (c *Client) warnOfTransaction(ctx context.Context, plan *Resend) error {
 	if !plan.Record.Attrs.IsTransactional() {
 		return nil
 	}
-	state, err := acrossFailover(ctx, func() (string, error) { return c.uncommittedState(ctx, plan.From) })
+	state, err := acrossFailover(ctx, func() (string, error) { return c.uncommittedState(ctx, plan.Source) })
 	if state != "" {
 		plan.Warnf(review.Uncommitted,
-			"the record at %s belongs to %s, but read_committed consumers will receive the resent record", plan.From, state)
+			"the record at %s belongs to %s, but read_committed consumers will receive the resent record", plan.Source, state)
 	}
 	return err
 }
@@ -203,7 +209,7 @@ func (c *Client) useOriginal(ctx context.Context, plan *Resend, origin Location)
 	if err := checkOriginal(plan.Record, original, origin); err != nil {
 		return err
 	}
-	plan.From = origin
+	plan.Source = origin
 	plan.Record = original
 	return nil
 }

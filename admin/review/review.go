@@ -40,10 +40,12 @@ const (
 	TableStays      Code = "table-stays"
 )
 
-// The codes of groups. The Subject of DeadLetterTopicMissing and DeadLetterTopicDisabled is the topic.
+// The codes of groups. The Subject of DeadLetterTopicMissing, DeadLetterTopicDisabled and DeadLetterTopicInTrash is the topic.
 const (
 	DeadLetterTopicMissing  Code = "dead-letter-topic-missing"
 	DeadLetterTopicDisabled Code = "dead-letter-topic-disabled"
+	DeadLetterTopicInTrash  Code = "dead-letter-topic-in-trash"
+	DeadLetterTopicInUse    Code = "dead-letter-topic-in-use"
 	DeadLetterLoss          Code = "dead-letter-loss"
 	GroupTypeUnclear        Code = "group-type-unclear"
 	NoOffsets               Code = "no-offsets"
@@ -59,6 +61,7 @@ const (
 	OriginalIsNewer     Code = "original-is-newer"
 	NoCopy              Code = "no-copy"
 	OtherPartitioner    Code = "other-partitioner"
+	NoSchema            Code = "no-schema"
 	Uncommitted         Code = "uncommitted"
 	ReplacesValue       Code = "replaces-value"
 )

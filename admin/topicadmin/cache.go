@@ -39,7 +39,7 @@ func (p *Planner) cachedViewer(ctx context.Context) *console.Viewer {
 	if p.viewer == nil {
 		var err error
 		if p.viewer, err = p.Plane.Viewer(ctx, &console.ViewerRequest{}); err != nil {
-			p.viewer = &console.Viewer{SeesCluster: true, SeesAllTopics: true}
+			p.viewer = &console.Viewer{SeesCluster: true, SeesAllTopics: true, SeesAllGroups: true}
 		}
 	}
 	return p.viewer

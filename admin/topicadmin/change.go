@@ -45,7 +45,7 @@ type Change struct {
 	Before *ops.TopicInfo
 	// Keys has each requested key, in order.
 	Keys []KeyChange
-	// LostRecords is the estimate in the loss with the code RetentionLoss.
+	// LostRecords is the estimate, or the upper bound, in the loss with the code RetentionLoss.
 	LostRecords int64
 
 	// Apply sets Applied, Result, and FollowUps, which are the warnings that no check could give beforehand.
@@ -140,6 +140,9 @@ func (p *Planner) PlanAlter(ctx context.Context, have *ops.TopicInfo, r Request)
 	}
 	if err := p.reviewRecords(ctx, c); err != nil {
 		return nil, err
+	}
+	if _, changes := changed[topicconfig.DeadLetterEnable.Name]; changes && !topicconfig.DeadLetterEnable.Of(changed) {
+		p.warnOfDeadLetters(ctx, &c.Review, have)
 	}
 	c.Warn(review.TableChange, tableChangeWarnings(ctx, p.Plane, have, changed)...)
 	p.reviewConfig(ctx, c, have)

@@ -21,6 +21,7 @@ type Plane interface {
 	CreateTopics(context.Context, *ops.CreateTopicsRequest, ...api.Option) (*ops.CreateTopicsResponse, error)
 	DescribeTable(context.Context, *ops.DescribeTableRequest, ...api.Option) (*ops.DescribeTableResponse, error)
 	DescribeTopic(context.Context, *ops.DescribeTopicRequest, ...api.Option) (*ops.DescribeTopicResponse, error)
+	ListGroupConfigs(context.Context, *ops.ListGroupConfigsRequest, ...api.Option) (*ops.ListGroupConfigsResponse, error)
 	ListOffsets(context.Context, *ops.ListOffsetsRequest, ...api.Option) (*ops.ListOffsetsResponse, error)
 	ListTables(context.Context, *ops.ListTablesRequest, ...api.Option) (*ops.ListTablesResponse, error)
 	ListTopics(context.Context, *ops.ListTopicsRequest, ...api.Option) (*ops.ListTopicsResponse, error)
@@ -41,11 +42,14 @@ type Planner struct {
 	Registry schemaadmin.RegistryFor
 	// OnThrottle is called before each wait for the user's mutation quota. If it is nil, an exceeded quota is an error.
 	OnThrottle func(wait time.Duration)
+	// Redirects reports whether the caller also plans to take a dead-letter topic out of a group's config. It may be nil.
+	Redirects func(group, topic string) bool
 
 	trash map[string][]ops.TopicInfo // by name, oldest deletion first; nil until the topics are listed
 	// These fields are nil until a plan needs them.
 	viewer        *console.Viewer
 	tables        *tableIndex
+	deadLetters   *deadLetterIndex
 	boundsErasure *bool
 	// estimating is the time that the estimates of retention losses have taken so far.
 	estimating time.Duration

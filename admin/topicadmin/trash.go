@@ -62,6 +62,7 @@ func (p *Planner) PlanDeletions(ctx context.Context, mode DeletionMode, topics .
 	}
 	for _, d := range plans {
 		d.Warn(review.HoldsSchemas, SchemasWarnings(d.Topic.TopicName)...)
+		p.warnOfDeadLetters(ctx, &d.Review, &d.Topic)
 		if table := p.tableOfTopic(ctx, &d.Topic, len(plans) > maxDescribed); table != nil {
 			d.Table = table.TableID
 			d.Warn(review.TableStays, tableStaysWarnings(table, d.Permanent)...)
@@ -102,9 +103,9 @@ func trashRequest(plans []*Deletion) *ops.TrashTopicsRequest {
 func (p *Planner) Delete(ctx context.Context, plans ...*Deletion) error {
 	partitions := func(d *Deletion) int64 { return d.Topic.Partitions }
 	return sendInBatches(ctx, p, plans, partitions, func(batch []*Deletion) error {
-		response, err := p.Plane.TrashTopics(ctx, trashRequest(batch))
+		response, err := p.trashBatch(ctx, batch)
 		if err != nil {
-			return review.RequestError(err, len(batch))
+			return err
 		}
 		for i, d := range batch {
 			d.Applied = true
@@ -112,6 +113,23 @@ func (p *Planner) Delete(ctx context.Context, plans ...*Deletion) error {
 		}
 		return nil
 	})
+}
+
+// trashBatch repeats a request whose outcome is unknown, as after a change of leader. That is safe: the request has ids, so it cannot
+// delete a new topic of the same name, and a topic that is already in the trash stays as it is.
+func (p *Planner) trashBatch(ctx context.Context, batch []*Deletion) (*ops.TrashTopicsResponse, error) {
+	const maxRepeats = 3
+	response, err := p.Plane.TrashTopics(ctx, trashRequest(batch))
+	if !ops.HasCode(err, ops.OutcomeUnknown) {
+		return response, review.RequestError(err, len(batch))
+	}
+	for repeats := 0; repeats < maxRepeats && ops.HasCode(err, ops.OutcomeUnknown) && ctx.Err() == nil; repeats++ {
+		response, err = p.Plane.TrashTopics(ctx, trashRequest(batch))
+	}
+	if err != nil { // even after a rejection, the first request may have been applied
+		return nil, review.Uncertain(fmt.Errorf("%w; it is safe to repeat the deletion", err), len(batch))
+	}
+	return response, nil
 }
 
 // WhoRestores continues a sentence which says that a topic can be restored. It is empty for a user who may do that. A permission on the
@@ -166,6 +184,11 @@ func (p *Planner) InTrash(ctx context.Context, name string) []ops.TopicInfo {
 		p.UseListing(cmp.Or(all, &ops.ListTopicsResponse{}).Topics)
 	}
 	return p.trash[name]
+}
+
+// IsInTrash returns a function that reports whether InTrash has a topic of a name.
+func (p *Planner) IsInTrash(ctx context.Context) func(name string) bool {
+	return func(name string) bool { return len(p.InTrash(ctx, name)) > 0 }
 }
 
 func (p *Planner) warnOfNameInTrash(ctx context.Context, c *Change) {

@@ -268,6 +268,28 @@ func denial(topic string, c changeCase) changeCase {
 	return c
 }
 
+// usedDeadLetterTopic creates the topic dlq.NAME, and makes it the dead-letter topic of the group NAME.
+var usedDeadLetterTopic = commands("topic create dlq.NAME --config errors.deadletterqueue.group.enable=true",
+	"group alter NAME --config errors.deadletterqueue.topic.name=dlq.NAME")
+
+const stopsDeadLetters = "^topic dlq.NAME is the dead-letter topic of group NAME, whose failed records will wait$"
+
+// wideTopic creates a topic with 40 partitions. Each has a new record, which follows two old records in the last 8 partitions.
+func wideTopic(f *frontEnds, t *testing.T, name string) {
+	var records strings.Builder
+	for partition := range 40 {
+		ages := []time.Duration{0, 0}
+		if partition >= 32 {
+			ages = []time.Duration{48 * time.Hour, 48 * time.Hour, 0}
+		}
+		for _, age := range ages {
+			fmt.Fprintf(&records, `{"partition": %d, "value": "v", "timestamp": %d}`+"\n", partition, time.Now().Add(-age).UnixMilli())
+		}
+	}
+	f.run(t, "", "topic create "+name+" -p 40")
+	f.run(t, records.String(), "topic produce "+name+" --input-format json --keep-partitions")
+}
+
 var topicChanges = map[string]changeCase{
 	"inert":   creation("min.insync.replicas", "2", changeCase{warnings: []string{"^min.insync.replicas=2 has no effect"}}),
 	"invalid": creation("retention.ms", "soon", changeCase{rejection: "retention.ms: must be an integer"}),
@@ -281,6 +303,13 @@ var topicChanges = map[string]changeCase{
 	"half": alteration("retention.ms", "1d", changeCase{
 		setup: agedTopic(5, 5), loss: `deletes about 5 records of topic NAME\. .*the deletion may come later\.$`,
 	}),
+	"wide": alteration("retention.ms", "1d", changeCase{setup: wideTopic, loss: `deletes about 16 records|Some records were not counted`}),
+	"closed": {
+		setup: usedDeadLetterTopic, warnings: []string{stopsDeadLetters},
+		command: "topic alter dlq.NAME --unset errors.deadletterqueue.group.enable",
+		file:    "topics: [{name: dlq.NAME, config: {errors.deadletterqueue.group.enable: false}}]",
+		action:  "alter-topic", input: `{"name": "dlq.NAME", "config": {"errors.deadletterqueue.group.enable": "false"}}`,
+	},
 	"kept":      alteration("retention.ms", "3d", changeCase{setup: agedTopic(5, 5), check: "topic describe NAME", result: "3 days"}),
 	"compacted": alteration("cleanup.policy", "compact", changeCase{setup: agedTopic(0, 2), loss: "^Compaction permanently deletes"}),
 	"fixed":     alteration("diskless.enable", "true", changeCase{setup: agedTopic(0, 1), rejection: "cannot be changed from false"}),
@@ -304,6 +333,11 @@ var groupChanges = map[string]changeCase{
 	"nowhere": groupSetting("errors.deadletterqueue.topic.name", "dlq.none", changeCase{
 		warnings: []string{"^failed records of group NAME will wait, because the dead-letter topic dlq.none does not exist; [^;]*$"},
 		remedies: map[string]string{"command": "run `.*cpnode topic create .*", "apply": "declare it with .*", "ui": "create it with .*"},
+	}),
+	"binned": groupSetting("errors.deadletterqueue.topic.name", "dlq.NAME", changeCase{
+		setup:    commands("topic create dlq.NAME", "topic delete dlq.NAME --yes"),
+		warnings: []string{"will wait, because the dead-letter topic dlq.NAME is in the trash; "},
+		remedies: map[string]string{"command": "topic undelete .*", "apply": "--if-deleted restore", "ui": "restores it"},
 	}),
 	"bounded": groupSetting("share.delivery.count.limit", "99", changeCase{rejection: "must be 2 to 10"}),
 	"implied": rewind("NAME", changeCase{
@@ -350,6 +384,14 @@ var accessAndSchemaChanges = map[string]changeCase{
 		command: "acl add * --deny read --topic NAME", warnings: []string{"^access is off"},
 	},
 	"unmatched": denial("NAME*x", changeCase{rejection: "would have no effect"}),
+	"unencoded": {
+		setup: func(f *frontEnds, t *testing.T, name string) {
+			f.run(t, "", "topic create "+name)
+			f.run(t, `{"type": "string"}`, "schema register "+name+"-value - --type avro")
+		},
+		command: "topic produce NAME", action: "produce", input: `{"topic": "NAME", "key": "k", "value": "{}"}`,
+		warnings: []string{"the value is written without a schema, though the registry has the subject NAME-value"},
+	},
 	"incompatible": {
 		setup: func(f *frontEnds, t *testing.T, name string) {
 			f.run(t, `{"type": "string"}`, "schema register "+name+" - --type avro")
@@ -377,6 +419,14 @@ func TestAllFrontEndsGiveTheSameChecksAndWarnings(t *testing.T) {
 		command:  "topic delete NAME --yes", file: "topics: []", applyFlags: "--prune topics",
 		action: "delete-topic", input: `{"name": "NAME"}`, check: "topic list --deleted", result: "pruned",
 	})
+	f.test(t, "used", changeCase{
+		setup: usedDeadLetterTopic, warnings: []string{stopsDeadLetters},
+		command: "topic delete dlq.NAME --yes", file: "topics: []", applyFlags: "--prune topics",
+		action: "delete-topic", input: `{"name": "dlq.NAME"}`,
+	})
+	for _, frontEnd := range []string{"command", "apply", "ui"} {
+		f.run(t, "", "group alter used."+frontEnd+" --yes --unset errors.deadletterqueue.topic.name")
+	}
 	f.test(t, "dropped", changeCase{
 		setup: commands("group alter NAME --config errors.deadletterqueue.topic.name=dlq.none"), loss: "group NAME drops failed records",
 		command: "group alter NAME --yes --unset errors.deadletterqueue.topic.name", file: "groups: []", applyFlags: "--prune groups",
@@ -388,6 +438,17 @@ func TestAllFrontEndsGiveTheSameChecksAndWarnings(t *testing.T) {
 		}
 	}
 	typing(t, exitFailed, "", "topic create a/b"+f.flags)
+	const dryResend = "topic resend dlq.original.ui -p 0 --offset 0 --dry-run -o json"
+	require.Regexp(t, `"from": \{\s*"topic": "dlq.original.ui"[^}]*\},\s*"source": \{\s*"topic": "original.ui"`, f.run(t, "", dryResend))
+	require.Regexp(t, `"from": \{\s*"topic": "original.ui"`, f.run(t, "", dryResend+" --original"))
+	commands("topic create NAME.a", "topic create NAME.b", "group reset NAME -t NAME.a -t NAME.b --to start --share --yes",
+		"topic delete NAME.b --yes")(f, t, "workers")
+	f.run(t, "", "group alter workers --config errors.deadletterqueue.topic.name=dlq.binned.ui")
+	awaitOutput(t, "group describe workers"+f.flags, "dlq.binned.ui is in the trash; .*topic undelete dlq.binned.ui")
+	copied := f.runCommand(t, "", "group copy-offsets workers workers2 --dry-run")
+	require.Contains(t, fmt.Sprint(copied), "in the trash are not copied (workers.b)")
+	typing(t, exitFailed, "", "topic alter workers.a --config retention.ms=x"+f.flags)
+	typing(t, exitFailed, "", "acl add u --allow read --topic x --host bad"+f.flags)
 	require.Contains(t, f.run(t, "", "acl add * --allow read --topic a,b"), "added: 2, already present: 0")
 	require.Contains(t, f.run(t, "", "acl add * --allow read --topic b,c"), "added: 1, already present: 1")
 	owner := " --data-dir " + dataDir
@@ -421,6 +482,26 @@ func TestAllFrontEndsGiveTheSameChecksAndWarnings(t *testing.T) {
 	defer client.Close()
 	_, err = client.GroupTypes(t.Context(), "implied.ui")
 	require.True(t, ops.HasCode(err, ops.Unauthorized), "%v", err)
+	f.test(t, "owner", changeCase{
+		setup:    asUser("topic create NAME --config errors.deadletterqueue.group.enable=true", "acl add NAME --allow all --topic NAME"),
+		warnings: []string{"^if topic NAME is the dead-letter topic of a group.*not checked: that requires"},
+		command:  "topic delete NAME --yes", action: "delete-topic", input: `{"name": "NAME"}`,
+	})
+	f.test(t, "writer", changeCase{
+		setup: func(f *frontEnds, t *testing.T, name string) {
+			f.logIn(t, "root")
+			f.run(t, `{"type": "string"}`, "schema register "+name+"-value - --type avro")
+			asUser("topic create NAME", "acl add NAME --allow write --topic NAME",
+				"acl add NAME --deny all --subject NAME-value")(f, t, name)
+		},
+		action: "produce", input: `{"topic": "NAME", "value": "{}"}`,
+	})
+	f.test(t, "blinded", changeCase{
+		setup:    asUser("acl add NAME --allow alter --cluster"),
+		warnings: []string{"^you are logged in as User:NAME, which may lose describe on the cluster"},
+		command:  "acl add NAME --deny describe --cluster", file: "acls: [{user: NAME, deny: [describe], cluster: true}]",
+		action: "create-acls", input: `{"principal": "NAME", "permission": "DENY", "operations": ["DESCRIBE"], "resource_type": "CLUSTER"}`,
+	})
 	f.test(t, "lockout", changeCase{
 		setup:    asUser("acl add NAME --allow alter --cluster"),
 		warnings: []string{"^you are logged in as User:NAME, which may lose alter on the cluster"},

@@ -152,6 +152,7 @@ func alterGroup(ctx context.Context, s *session, in *groupChange) (*plan, error)
 	if err != nil {
 		return nil, err
 	}
+	change.CheckTrash(s.topics().IsInTrash(ctx))
 	if len(change.Keys) == 0 {
 		return nil, errors.New("there is nothing to change: set or remove a config key")
 	}

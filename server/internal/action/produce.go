@@ -12,12 +12,16 @@ import (
 
 	"github.com/cpnode/cpnode/access"
 	"github.com/cpnode/cpnode/admin/kafkaclient"
+	"github.com/cpnode/cpnode/admin/review"
 	"github.com/cpnode/cpnode/admin/schemaadmin"
 	"github.com/cpnode/cpnode/ops"
 )
 
 // deliveryTimeout is shorter than the request timeout, so that the user sees the Kafka client's own error.
 const deliveryTimeout = 15 * time.Second
+
+// subjectTimeout is the longest that a registry which does not respond can delay a record, for each subject.
+const subjectTimeout = 2 * time.Second
 
 type record struct {
 	Topic string `json:"topic"`
@@ -39,8 +43,8 @@ type schemaChoice struct {
 	Message string `json:"message"`
 }
 
-// produce plans the writing of one record, which needs no confirmation. The plan records an audit event, because the audit log does not
-// record individual records from Kafka clients.
+// produce plans the writing of one record, which needs a confirmation only if it has warnings. The plan records an audit event, because
+// the audit log does not record individual records from Kafka clients.
 func produce(ctx context.Context, s *session, in *record) (*plan, error) {
 	o, err := s.produceOptions(ctx, in)
 	if err != nil {
@@ -50,7 +54,15 @@ func produce(ctx context.Context, s *session, in *record) (*plan, error) {
 	if in.Value != nil {
 		value = *in.Value
 	}
-	return &plan{apply: func(ctx context.Context) (string, error) {
+	var checked review.Review
+	if in.Key != nil && o.EncodeKey == nil {
+		s.warnOfSubject(ctx, &checked, in.Topic, "key")
+	}
+	if in.Value != nil && o.EncodeValue == nil {
+		s.warnOfSubject(ctx, &checked, in.Topic, "value")
+	}
+	p := render(&checked, "")
+	p.apply = func(ctx context.Context) (string, error) {
 		kafka, err := s.kafka(ctx)
 		if err != nil {
 			return "", err
@@ -65,7 +77,29 @@ func produce(ctx context.Context, s *session, in *record) (*plan, error) {
 			Details: fmt.Sprintf("topic %q, partition %d, offset %d", in.Topic, at.Partition, at.FirstOffset), Outcome: access.AuditOK,
 		})
 		return fmt.Sprintf("The record was written to partition %d of %s, at offset %d.", at.Partition, in.Topic, at.FirstOffset), nil
-	}}, nil
+	}
+	return p, nil
+}
+
+// warnOfSubject precedes the writing of a key or value without a schema. It warns if the topic has, or may have, a subject for it.
+func (s *session) warnOfSubject(ctx context.Context, r *review.Review, topic, part string) {
+	if s.config.Schemas == nil {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, subjectTimeout)
+	defer cancel()
+	subject := topic + "-" + part
+	switch exists, err := s.config.Schemas.Has(ctx, s.user, subject); {
+	case isDenial(err):
+	case err != nil:
+		r.Warnf(review.Unchecked, "the %s is written without a schema, and the schema registry could not be checked for the subject %s: "+
+			"consumers that expect a schema will fail on this record", part, subject)
+	case exists:
+		warning := review.Noticef(review.NoSchema, "the %s is written without a schema, though the registry has the subject %s, "+
+			"and consumers that expect a schema will fail on this record", part, subject)
+		warning.Subject = subject
+		r.Warnings = append(r.Warnings, warning)
+	}
 }
 
 // produceOptions converts the input to the Kafka client's options: the key, the headers and the schema encoders. A null value becomes a

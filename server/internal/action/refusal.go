@@ -21,6 +21,7 @@ var remedies = review.Remedies{
 	review.NameInTrash:      "the page of deleted topics restores them under another name, with the permission alter on the cluster",
 	review.NameTaken:        "or restore this one under another name",
 	review.GroupTypeUnclear: "choose the type of the new group",
+	review.NoSchema:         "to encode JSON, enter %s as the schema",
 	review.NoOffsets:        "name a topic",
 	review.BatchTooLarge:    "raise that in the topic's configuration",
 	review.OriginalDiffers:  "choose the dead-letter record itself instead",
@@ -28,6 +29,7 @@ var remedies = review.Remedies{
 	review.OriginalIsNewer:  "if the old topic is in the trash, restore it under another name, and resend from there",
 
 	review.DeadLetterTopicMissing:  "create it with " + topicconfig.DeadLetterEnable.Name + "=true",
+	review.DeadLetterTopicInTrash:  "the page of deleted topics restores it",
 	review.DeadLetterTopicDisabled: "set " + topicconfig.DeadLetterEnable.Name + "=true in its config",
 }
 

@@ -33,7 +33,7 @@ func resend(ctx context.Context, s *session, in *resending) (*plan, error) {
 	}
 	p := render(&r.Review, r.Question())
 	p.Table = append([][]string{{"Part", "Content"}}, r.Preview()...)
-	p.facts = append(p.facts, r.From, r.To, p.Warnings, r.Record.Timestamp.UnixMilli())
+	p.facts = append(p.facts, r.Source, r.To, p.Warnings, r.Record.Timestamp.UnixMilli())
 	p.apply = func(ctx context.Context) (string, error) {
 		if err := kafka.ApplyResend(ctx, r, deliveryTimeout); err != nil {
 			return "", err
@@ -41,7 +41,7 @@ func resend(ctx context.Context, s *session, in *resending) (*plan, error) {
 		s.config.Audit(s.user, access.AuditEvent{
 			Kind: access.AuditChange, Action: "ui-resend", Resource: fmt.Sprintf("%s %q", ops.ResourceTopic, r.To.Topic),
 			Details: fmt.Sprintf("topic %q, partition %d, offset %d, from topic %q, partition %d, offset %d",
-				r.To.Topic, r.To.Partition, r.To.Offset, r.From.Topic, r.From.Partition, r.From.Offset),
+				r.To.Topic, r.To.Partition, r.To.Offset, r.Source.Topic, r.Source.Partition, r.Source.Offset),
 			Outcome: access.AuditOK,
 		})
 		return fmt.Sprintf("The record was resent to partition %d of %s, at offset %d.", r.To.Partition, r.To.Topic, r.To.Offset), nil

@@ -67,6 +67,15 @@ func (v *View) ClientFor(by *access.Identity, subject string) (*serde.Client, er
 	return v.clientFor(by), nil
 }
 
+// Has reports whether the registry has a subject that the user may see. It lists subjects, so the audit log records no denial.
+func (v *View) Has(ctx context.Context, by *access.Identity, subject string) (bool, error) {
+	if v.hides(by, subject) {
+		return false, nil
+	}
+	names, err := v.clientFor(by).Subjects(sr.WithParams(ctx, sr.SubjectPrefix(subject)))
+	return slices.Contains(names, subject), err
+}
+
 // hides reports whether a user may not see a subject of an external registry. This process's own registry checks permissions itself.
 func (v *View) hides(by *access.Identity, subject string) bool {
 	return v.guard != nil && !v.guard.Sees(by, access.Describe.Subject(subject))

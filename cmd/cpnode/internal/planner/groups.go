@@ -48,12 +48,23 @@ func (p *plan) planGroups(ctx context.Context) error {
 		if err != nil {
 			return fmt.Errorf("group %s: %w", id, err)
 		}
+		change.CheckTrash(p.topics.IsInTrash(ctx))
 		if len(change.Keys) > 0 {
 			changes = append(changes, change)
 		}
 	}
 	p.addGroupConfigs(ctx, configs, changes)
 	return nil
+}
+
+// redirectsDeadLetters reports whether the plan replaces or removes a group's dead-letter topic.
+func (p *plan) redirectsDeadLetters(group, topic string) bool {
+	i := slices.IndexFunc(p.want.Groups, func(g declaration.Group) bool { return g.Name == group })
+	if i < 0 {
+		return p.want.Groups != nil && p.prunes("groups")
+	}
+	declared, isSet := p.want.Groups[i].Config[groupconfig.DeadLetterTopic.Name]
+	return isSet && declared != topic
 }
 
 // prunedGroups returns the ids of the undeclared groups whose configs the plan deletes, and records those that it keeps.

@@ -29,6 +29,7 @@ type Options struct {
 // Apply plans all changes, shows them, and then makes them.
 func Apply(ctx context.Context, s *connection.Session, want *declaration.File, options Options) error {
 	p := &plan{Session: s, Options: options, want: want, topics: s.TopicPlanner()}
+	p.topics.Redirects = p.redirectsDeadLetters
 	// Permissions go last: the caller may be changing its own.
 	parts := []func(context.Context) error{p.findLogins, p.planTopics, p.planGroups, p.planQuotas, p.planUsers, p.planACLs, p.planLogin}
 	for _, plan := range parts {

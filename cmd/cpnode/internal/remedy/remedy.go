@@ -19,6 +19,7 @@ var remedies = review.Remedies{
 
 	review.DeadLetterTopicMissing:  "run `cpnode topic create %s --config " + topicconfig.DeadLetterEnable.Name + "=true`",
 	review.DeadLetterTopicDisabled: "run `cpnode topic alter %s --config " + topicconfig.DeadLetterEnable.Name + "=true`",
+	review.DeadLetterTopicInTrash:  "run `cpnode topic undelete %s`",
 	review.GroupTypeUnclear:        "choose with --share or --share=false",
 	review.NoOffsets:               "use --topic with --to",
 	review.OffsetsInTrash:          "after `cpnode topic undelete`, copy them with --topic",
@@ -33,6 +34,7 @@ var remedies = review.Remedies{
 
 // declarationRemedies replace the remedies whose commands a declaration would contradict.
 var declarationRemedies = review.Remedies{
+	review.DeadLetterTopicInTrash:  "declare it, and use --if-deleted restore",
 	review.DeadLetterTopicMissing:  "declare it with " + topicconfig.DeadLetterEnable.Name + ": true",
 	review.DeadLetterTopicDisabled: "declare it with " + topicconfig.DeadLetterEnable.Name + ": true",
 }

@@ -60,7 +60,7 @@ registry subjects.`,
 // addACLs takes the ACLs of one principal.
 func addACLs(ctx context.Context, s *connection.Session, acls []ops.ACL) error {
 	if err := acladmin.Validate(acls, "USER"); err != nil {
-		return cli.Usage(err)
+		return err
 	}
 	request := acladmin.Request{Add: acls, SendsPresent: true}
 	switch present, err := s.DescribeAcls(ctx, &ops.DescribeAclsRequest{Principal: acls[0].Principal}); {

@@ -113,6 +113,7 @@ confirmation. Requires the permission alter_configs on the group. With only
 			if err != nil {
 				return err
 			}
+			plan.CheckTrash(func(topic string) bool { return isInTrash(ctx, s, topic) })
 			return alterGroup(ctx, s, plan, *dryRun, *yes)
 		})
 	}

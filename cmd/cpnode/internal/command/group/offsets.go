@@ -50,6 +50,7 @@ Requires the permission describe on the source, and read on the target and the t
 		return f.Run(cmd, func(ctx context.Context, s *connection.KafkaSession) error {
 			if len(o.Topics) == 0 {
 				o.Trashed = trashedTopics(ctx, s)
+				o.TrashedOfShareGroup = func() []string { return trashedTopicsOf(ctx, s, o.Source) }
 			}
 			plan, err := newPlanner(s).PlanCopy(ctx, o)
 			if err != nil {
@@ -78,6 +79,24 @@ func trashedTopics(ctx context.Context, s *connection.KafkaSession) (names []str
 	}
 	slices.Sort(names)
 	return slices.Compact(names)
+}
+
+// trashedTopicsOf returns the sorted names of the topics in the trash in which a group has offsets.
+func trashedTopicsOf(ctx context.Context, s *connection.KafkaSession, group string) (names []string) {
+	for _, o := range newSource(ctx, s).trashedOffsets(ctx, group) {
+		names = append(names, o.Topic)
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// isInTrash is false if no node lists the topics.
+func isInTrash(ctx context.Context, s *connection.KafkaSession, topic string) bool {
+	if !newSource(ctx, s).hasNode {
+		return false
+	}
+	planner := &topicadmin.Planner{Plane: s.HTTP}
+	return planner.IsInTrash(ctx)(topic)
 }
 
 func deleteOffsetsCommand() *cobra.Command {

@@ -2,6 +2,7 @@ package topic
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 
@@ -43,9 +44,13 @@ records of a key may go to a different partition than its old records.`,
 			return cli.Usagef("specify --config KEY=VALUE or --unset KEY, or --partitions N")
 		}
 		if grows && *partitions < 1 {
-			return cli.Usagef("--partitions: must be > 0, since it is the new total and none can be removed")
+			return errors.New("--partitions: must be > 0, since it is the new total and none can be removed")
 		}
-		if err := topicadmin.ValidateConfig(topicadmin.ParseConfig(*set), *unset); err != nil {
+		config := topicadmin.ParseConfig(*set)
+		if err := topicadmin.ValidateConfig(config, nil); err != nil {
+			return errors.New(err.Error()) // without its code: scripts expect the exit code 1 for a rejected value
+		}
+		if err := topicadmin.ValidateConfig(config, *unset); err != nil {
 			return err
 		}
 		topic, err := topicinfo.Describe(ctx, s.Client, args[0])

@@ -84,7 +84,7 @@ func resend(ctx context.Context, s *connection.KafkaSession, o kafkaclient.Resen
 	}
 	if dryRun {
 		return s.Print(plan, func(p *output.Printer) {
-			p.Linef("dry run: the record at %s would be resent to topic %s", plan.From, plan.To.Topic)
+			p.Linef("dry run: the record at %s would be resent to topic %s", plan.Source, plan.To.Topic)
 		})
 	}
 	if err := guard.Confirm(s.Cmd, yes, plan.Question()); err != nil {
@@ -93,5 +93,5 @@ func resend(ctx context.Context, s *connection.KafkaSession, o kafkaclient.Resen
 	if err := s.ApplyResend(ctx, plan, resendTimeout); err != nil {
 		return err
 	}
-	return s.Print(plan, func(p *output.Printer) { p.Linef("resent the record at %s as %s", plan.From, plan.To) })
+	return s.Print(plan, func(p *output.Printer) { p.Linef("resent the record at %s as %s", plan.Source, plan.To) })
 }

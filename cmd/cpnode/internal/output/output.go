@@ -3,6 +3,7 @@
 package output
 
 import (
+	"bufio"
 	"cmp"
 	"encoding/json"
 	"fmt"
@@ -116,11 +117,13 @@ func (p *Printer) Table(header ...string) {
 	if p.Err != nil {
 		return
 	}
-	t := tabwriter.NewWriter(p.Out, 0, 0, 2, ' ', 0)
+	out := bufio.NewWriter(p.Out) // a tabwriter writes each cell and its padding separately
+	t := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	for _, row := range append([][]string{header}, p.Rows...) {
 		fmt.Fprintln(t, strings.TrimRight(strings.Join(lists.Map(row, Printable), "\t"), "\t"))
 	}
-	p.Rows, p.Err = nil, t.Flush()
+	p.Rows = nil
+	p.Err = cmp.Or(t.Flush(), out.Flush())
 }
 
 // TableOr is Table, and without rows a line that says what there is none of, and how to

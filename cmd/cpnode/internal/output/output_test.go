@@ -18,3 +18,22 @@ func TestPrinterEscapesWhatTerminalsActOn(t *testing.T) {
 	require.NoError(t, p.Err)
 	require.Equal(t, shown+"\n7  |"+shown+"\n"+shown+"\n\n"+shown+"  1\n", out.String())
 }
+
+// writeCounter counts the calls of Write, each of which is a system call in a command.
+type writeCounter int
+
+func (c *writeCounter) Write(p []byte) (int, error) {
+	*c++
+	return len(p), nil
+}
+
+func TestTableIsWrittenInFewCalls(t *testing.T) {
+	var writes writeCounter
+	p := Printer{Out: &writes}
+	for i := range 100 {
+		p.Row("name", i)
+	}
+	p.Table("NAME", "NUMBER")
+	require.NoError(t, p.Err)
+	require.EqualValues(t, 1, writes)
+}

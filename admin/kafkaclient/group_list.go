@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -45,16 +46,45 @@ func (c *Client) ListGroups(ctx context.Context) (*GroupList, error) {
 }
 
 // ListGroupsWithoutOffsets is ListGroups without the partitions and the lag of the groups, which take most of the time. The user must be
-// allowed to describe every group that the brokers list, and its topics.
-func (c *Client) ListGroupsWithoutOffsets(ctx context.Context) (*GroupList, error) {
+// allowed to describe every group that the brokers list, and its topics. stored has the groups as a node has stored them.
+func (c *Client) ListGroupsWithoutOffsets(ctx context.Context, stored []*Group) (*GroupList, error) {
 	list := new(GroupList)
-	ids, err := c.listGroupIDs(ctx, list)
+	listed, err := c.listAtBrokers(ctx, list)
 	if err != nil {
 		return nil, err
 	}
-	return c.describeListed(ctx, list, ids, func(ctx context.Context, ids ...string) ([]*Group, error) {
+	var empty []*Group
+	for _, atNode := range stored {
+		if g := emptyClassicGroup(listed[atNode.ID], atNode); g != nil {
+			empty = append(empty, g)
+			delete(listed, g.ID)
+		}
+	}
+	list, err = c.describeListed(ctx, list, listed.Groups(), func(ctx context.Context, ids ...string) ([]*Group, error) {
 		return c.describeInBatches(ctx, ids, func(context.Context, []*Group) error { return nil })
 	})
+	if err != nil {
+		return nil, err
+	}
+	list.Groups = append(list.Groups, empty...)
+	slices.SortFunc(list.Groups, func(a, b *Group) int { return strings.Compare(a.ID, b.ID) })
+	return list, nil
+}
+
+// emptyClassicGroup returns the description of a classic group without members, to which a DescribeGroups request would add nothing. It
+// returns nil for any other group, and if the broker's listing and the stored group differ.
+func emptyClassicGroup(listed kadm.ListedGroup, stored *Group) *Group {
+	const empty = "Empty"
+	if stored.Type != "classic" || stored.State != empty {
+		return nil
+	}
+	if listed.State != empty || listed.Coordinator != stored.Coordinator {
+		return nil
+	}
+	return &Group{
+		ID: listed.Group, Type: stored.Type, State: empty, ProtocolType: listed.ProtocolType, Coordinator: listed.Coordinator,
+		Members: []Member{},
+	}
 }
 
 // describeListed adds the groups to list, except the groups of unresponsive brokers.
@@ -85,18 +115,18 @@ func (c *Client) GroupIDs(ctx context.Context) ([]string, error) {
 	return ids, errors.Join(err, list.Err())
 }
 
-// describableGroupIDs is listGroupIDs without the groups that the user may list, but not describe.
+// describableGroupIDs is listAtBrokers without the groups that the user may list, but not describe.
 func (c *Client) describableGroupIDs(ctx context.Context, list *GroupList) ([]string, error) {
-	ids, err := c.listGroupIDs(ctx, list)
+	listed, err := c.listAtBrokers(ctx, list)
 	if err != nil {
 		return nil, err
 	}
-	return c.describableGroups(ctx, ids)
+	return c.describableGroups(ctx, listed.Groups())
 }
 
-// listGroupIDs adds the unresponsive brokers to list.
-func (c *Client) listGroupIDs(ctx context.Context, list *GroupList) ([]string, error) {
-	listed, err := acrossFailover(ctx, func() (kadm.ListedGroups, error) {
+// listAtBrokers sends ListGroups to all brokers, and adds the unresponsive brokers to list.
+func (c *Client) listAtBrokers(ctx context.Context, list *GroupList) (kadm.ListedGroups, error) {
+	return acrossFailover(ctx, func() (kadm.ListedGroups, error) {
 		*list = GroupList{}
 		listed, err := c.admin.ListGroups(ctx)
 		shards, ok := errors.AsType[*kadm.ShardErrors](err)
@@ -112,7 +142,6 @@ func (c *Client) listGroupIDs(ctx context.Context, list *GroupList) ([]string, e
 		}
 		return listed, nil
 	})
-	return listed.Groups(), err
 }
 
 // describableGroups filters a listing, which has all groups if the user may describe the cluster. Fetching a group's offsets in no topic

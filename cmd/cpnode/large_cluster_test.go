@@ -7,6 +7,7 @@ import (
 	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -117,8 +118,16 @@ func TestGroupListReadsTheLagInBulk(t *testing.T) {
 		want := list("-b " + node.Addresses().Kafka.Advertised)
 		require.Len(t, want, groups)
 
+		describeRequests := func() string {
+			_, metrics := t.Get(testbed.URL(node) + "/metrics")
+			return regexp.MustCompile(`cpnode_kafka_request_duration_seconds_count\{request="DescribeGroups"\} \d+`).FindString(metrics)
+		}
+		described := describeRequests()
+		require.NotEmpty(t, described)
+
 		current := startCountingProxy(t, node, "")
 		require.Equal(t, want, list("--endpoints "+current.url))
+		require.Equal(t, described, describeRequests(), "empty groups are not described")
 		require.Equal(t, 2, current.count("groups"))
 		require.Equal(t, 2, current.count("get-group-lag"), "the pages of the group that reads the wide topic")
 		require.Regexp(t, `\ng1 +Empty +0 +2 +\d+s +narrow +classic\n`, typing(t.T, exitOK, "", "group list --endpoints "+current.url))

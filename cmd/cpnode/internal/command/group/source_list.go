@@ -31,7 +31,7 @@ func (f *source) all(ctx context.Context) (*kafkaclient.GroupList, error) {
 		output.Warn(f.s.Cmd, "cannot read the groups from a node: "+connection.ExplainNoAnswer(err).Error())
 		return f.s.ListGroups(ctx)
 	}
-	live, err := f.s.ListGroupsWithoutOffsets(ctx)
+	live, err := f.s.ListGroupsWithoutOffsets(ctx, stored.Groups)
 	if err != nil {
 		return nil, err
 	}

@@ -41,6 +41,20 @@ func (e *Embedded) Watch(ctx context.Context, from uint64) iter.Seq2[ops.WatchEv
 	}
 }
 
+// IsWatchCurrent reports whether a consumer of Watch whose last event had the index seen knows all changes up to the log index upTo. It
+// waits until this node has applied upTo, and returns false if ctx ends first.
+func (e *Embedded) IsWatchCurrent(ctx context.Context, seen, upTo uint64) bool {
+	hasUnseen := false
+	_, err := e.node.View(ctx, raftnode.ReadOptions{Level: raftnode.Stale, MinIndex: upTo}, func(tx *store.ReadTx) error {
+		hasUnseen = ops.WatchFrom(seen).Lost(tx)
+		return tx.Events(seen, func(*store.Event) bool {
+			hasUnseen = true
+			return false
+		})
+	})
+	return err == nil && !hasUnseen
+}
+
 // watcher is the position of one subscriber. Each of its read transactions is short and bounded, and ends before the events are
 // delivered, so a slow subscriber cannot hold one open.
 type watcher struct {

@@ -154,6 +154,9 @@ func (r *Remote) Guard() *access.Guard { return r.mirror.Guard() }
 // Stateless reports that this control plane has no local state, so that Watch does not begin with the topics.
 func (*Remote) Stateless() bool { return true }
 
+// IsWatchCurrent returns false, because the watch of a stateless broker does not begin with the topics.
+func (*Remote) IsWatchCurrent(context.Context, uint64, uint64) bool { return false }
+
 // ReportMergeLag has each heartbeat carry the result of lag to the leader, for the cluster's health.
 func (r *Remote) ReportMergeLag(lag func() time.Duration) { r.mergeLag.Store(&lag) }
 

@@ -45,7 +45,7 @@ func (b *Broker) describedLogs(
 	if r.Topics == nil {
 		all, err := b.listTopics(ctx, c)
 		for i := range all {
-			topics[all[i].TopicID] = &all[i]
+			topics[all[i].TopicID] = all[i]
 		}
 		return c.logsOf(ctx, all), topics, err
 	}
@@ -82,10 +82,12 @@ func (b *Broker) logSizes(
 	ctx context.Context, c *call, logs []ops.LogRef, infos map[store.TopicID]*ops.TopicInfo,
 ) (topics []kmsg.DescribeLogDirsResponseDirTopic, err error) {
 	view := b.viewOf(ctx, c)
-	sized := map[ops.LogRef]bool{}
+	sizedElsewhere := map[ops.LogRef]bool{}
 	logs = slices.DeleteFunc(logs, func(log ops.LogRef) bool {
 		isReplica, hasSize := b.replicaRole(c, view, infos[log.TopicID], log.Partition)
-		sized[log] = hasSize
+		if isReplica && !hasSize {
+			sizedElsewhere[log] = true
+		}
 		return !isReplica
 	})
 	_, err = split.Each(logs, b.planeLimits().Items, func(_ int, batch []ops.LogRef) error {
@@ -100,7 +102,7 @@ func (b *Broker) logSizes(
 			if name := infos[s.TopicID].TopicName; len(topics) == 0 || topics[len(topics)-1].Topic != name {
 				topics = append(topics, kmsg.DescribeLogDirsResponseDirTopic{Topic: name})
 			}
-			if !sized[ops.LogRef{TopicID: s.TopicID, Partition: s.Partition}] {
+			if sizedElsewhere[ops.LogRef{TopicID: s.TopicID, Partition: s.Partition}] {
 				s.ByteSize = 0
 			}
 			last := &topics[len(topics)-1]

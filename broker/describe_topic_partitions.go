@@ -39,8 +39,8 @@ func (b *Broker) describeTopicPartitions(
 		begin = *r.Cursor
 	}
 	if len(r.Topics) == 0 {
-		for _, info := range b.visibleTopics(ctx, c) {
-			if info.TopicName >= begin.Topic && !page.add(&info, begin) {
+		for info := range b.visibleTopics(ctx, c, begin.Topic) {
+			if !page.add(info, begin) {
 				break
 			}
 		}

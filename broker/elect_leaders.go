@@ -73,7 +73,7 @@ func (b *Broker) allNeedingElection(ctx context.Context, c *call, view *cluster.
 	for i := range all {
 		topic := kmsg.ElectLeadersRequestTopic{Topic: all[i].TopicName}
 		for _, list := range all[i].Replicas {
-			if needsElection(view, &all[i], list.Partition) {
+			if needsElection(view, all[i], list.Partition) {
 				topic.Partitions = append(topic.Partitions, list.Partition)
 			}
 		}

@@ -30,10 +30,10 @@ func (b *Broker) metadata(ctx context.Context, c *call, r *kmsg.MetadataRequest)
 	}
 	var topics []*ops.TopicInfo // those of the response; nil for an error
 	if r.Topics == nil || (r.Version == 0 && len(r.Topics) == 0) {
-		for _, info := range b.visibleTopics(ctx, c) {
+		for info := range b.visibleTopics(ctx, c, "") {
 			c.reserve(ctx, int(info.Partitions), 0)
-			response.Topics = append(response.Topics, topicMetadata(view, b.leaderEpoch(), &info))
-			topics = append(topics, &info)
+			response.Topics = append(response.Topics, topicMetadata(view, b.leaderEpoch(), info))
+			topics = append(topics, info)
 		}
 	}
 	r.Topics = distinct(r.Topics, topicNamed)

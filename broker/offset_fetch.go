@@ -215,7 +215,7 @@ func (b *Broker) readOffsets(ctx context.Context, c *call, groups []*groupOffset
 	}
 	batch.run(limits.Items, read, fail)
 	for _, g := range wide {
-		var topics []ops.TopicInfo
+		var topics []*ops.TopicInfo
 		topics, g.failed = b.listTopics(ctx, c)
 		batch = partitionBatch[ops.GroupPartitions, groupOffsets]{}
 		name(g, c.logsOf(ctx, topics))

@@ -25,6 +25,8 @@ type ControlPlane interface {
 	Stateless() bool
 	// Watch follows the topics and brokers.
 	Watch(ctx context.Context, from uint64) iter.Seq2[ops.WatchEvent, error]
+	// IsWatchCurrent reports whether Watch has no event after the index seen, in a state that has reached the index upTo.
+	IsWatchCurrent(ctx context.Context, seen, upTo uint64) bool
 	// LogSource returns the means to learn which partitions have changed.
 	LogSource() api.LogSource
 

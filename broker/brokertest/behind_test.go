@@ -29,6 +29,7 @@ type behind struct {
 	*api.Embedded
 	by             *atomic.Int64 // ms
 	silent, merged *atomic.Bool
+	listed         *atomic.Int64 // counts the topics that ListTopics has returned
 }
 
 func (p behind) FindBatches(ctx context.Context, r *ops.FindBatchesRequest, options ...api.Option) (*ops.FindBatchesResponse, error) {
@@ -54,7 +55,11 @@ func (p behind) ListTopics(ctx context.Context, r *ops.ListTopicsRequest, option
 	if p.silent.Load() && len(options) == 0 {
 		return nil, ops.Errorf(ops.NoLeader, "silent")
 	}
-	return p.Embedded.ListTopics(ctx, r, options...)
+	page, err := p.Embedded.ListTopics(ctx, r, options...)
+	if err == nil {
+		p.listed.Add(int64(len(page.Topics)))
+	}
+	return page, err
 }
 
 func (p behind) Watch(ctx context.Context, from uint64) iter.Seq2[ops.WatchEvent, error] {
@@ -81,7 +86,7 @@ func startBehind(t *testing.T, by time.Duration) (bootstrap string, plane behind
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, node.Close()) })
 	require.Eventually(t, func() bool { return node.Ready() == nil }, time.Minute, time.Millisecond)
-	plane = behind{api.NewEmbedded(node, api.EmbeddedConfig{}), &atomic.Int64{}, &atomic.Bool{}, &atomic.Bool{}}
+	plane = behind{api.NewEmbedded(node, api.EmbeddedConfig{}), &atomic.Int64{}, &atomic.Bool{}, &atomic.Bool{}, &atomic.Int64{}}
 	plane.by.Store(by.Milliseconds())
 	config := broker.DefaultConfig()
 	config.NodeID, config.CommitInterval = c.NodeID, time.Millisecond

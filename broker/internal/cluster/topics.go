@@ -2,6 +2,9 @@ package cluster
 
 import (
 	"context"
+	"maps"
+	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -33,8 +36,13 @@ type Topics struct {
 	mu     sync.RWMutex
 	byName map[string]*ops.TopicInfo
 	byID   map[store.TopicID]*ops.TopicInfo
-	index  int64    // of the last event applied
-	moved  wake.All // woken when index changes
+	// invalid has the topics that Find must look up again. They stay in the maps, so that All omits no topic.
+	invalid map[store.TopicID]bool
+	// sorted returns the result of All. It is nil after a change.
+	sorted      func() []*ops.TopicInfo
+	isResetting bool
+	index       int64    // of the last event applied
+	moved       wake.All // woken when index changes
 }
 
 // NewTopics returns an empty cache, which Apply fills. A lazy one holds only the topics that were asked for, and loads
@@ -42,7 +50,7 @@ type Topics struct {
 func NewTopics(plane TopicPlane, lazy bool) *Topics {
 	return &Topics{
 		plane: plane, lazy: lazy,
-		byName: map[string]*ops.TopicInfo{}, byID: map[store.TopicID]*ops.TopicInfo{},
+		byName: map[string]*ops.TopicInfo{}, byID: map[store.TopicID]*ops.TopicInfo{}, invalid: map[store.TopicID]bool{},
 	}
 }
 
@@ -53,7 +61,10 @@ func (c *Topics) Apply(e *ops.WatchEvent) {
 	if e.Kind == ops.WatchReset || (e.Kind == ops.WatchResetEnd && c.lazy) { // a topic loaded during the reset may have missed changes
 		clear(c.byName)
 		clear(c.byID)
+		clear(c.invalid)
+		c.sorted = nil
 	}
+	c.isResetting = e.Kind == ops.WatchReset || e.Kind == ops.WatchRows
 	for _, id := range e.DeletedTopics {
 		c.drop(id)
 	}
@@ -67,6 +78,30 @@ func (c *Topics) Apply(e *ops.WatchEvent) {
 		c.moved.Wake()
 	}
 }
+
+// All returns the live topics as of the event with the returned index, sorted by name. Callers share the result, and must not modify it.
+// ok is false if the cache does not hold all topics.
+func (c *Topics) All() (topics []*ops.TopicInfo, index uint64, ok bool) {
+	c.mu.Lock()
+	if c.lazy || c.isResetting {
+		c.mu.Unlock()
+		return nil, 0, false
+	}
+	if c.sorted == nil {
+		unsorted := slices.AppendSeq(make([]*ops.TopicInfo, 0, len(c.byName)), maps.Values(c.byName))
+		c.sorted = sync.OnceValue(func() []*ops.TopicInfo {
+			slices.SortFunc(unsorted, CompareNames)
+			return unsorted
+		})
+	}
+	sorted := c.sorted
+	index = uint64(c.index)
+	c.mu.Unlock()
+	return sorted(), index, true // sorts without the lock, which every Produce and Fetch request needs
+}
+
+// CompareNames orders topics by name.
+func CompareNames(x, y *ops.TopicInfo) int { return strings.Compare(x.TopicName, y.TopicName) }
 
 // awaitTimeout bounds the wait for a committed change to reach this node's state.
 const awaitTimeout = 5 * time.Second
@@ -94,11 +129,15 @@ func (c *Topics) put(t ops.TopicInfo) {
 	}
 	c.byName[t.TopicName] = &t
 	c.byID[t.TopicID] = &t
+	delete(c.invalid, t.TopicID)
+	c.sorted = nil
 }
 
 func (c *Topics) drop(id store.TopicID) {
 	if t := c.byID[id]; t != nil {
 		delete(c.byID, id)
+		delete(c.invalid, id)
+		c.sorted = nil
 		if c.byName[t.TopicName] == t {
 			delete(c.byName, t.TopicName)
 		}
@@ -140,7 +179,7 @@ func (c *Topics) cached(name string, id store.TopicID, partition int32) *ops.Top
 	if name != "" {
 		t = c.byName[name]
 	}
-	if t == nil || int64(partition) >= t.Partitions {
+	if t == nil || c.invalid[t.TopicID] || int64(partition) >= t.Partitions {
 		return nil
 	}
 	return t
@@ -166,12 +205,17 @@ func (c *Topics) describe(ctx context.Context, name string, id store.TopicID, op
 	return new(found.TopicInfo), nil // not cached here: the watch delivers it in log order
 }
 
-// Invalidate drops a topic if code says that it no longer exists: its name may belong to a new topic that
+// Invalidate makes Find look up a topic again if code reports that the topic no longer exists. Its name may belong to a new topic that
 // this node has not seen yet.
 func (c *Topics) Invalidate(id store.TopicID, code int16) {
-	if code == kerr.UnknownTopicOrPartition.Code {
-		c.mu.Lock()
-		defer c.mu.Unlock()
+	if code != kerr.UnknownTopicOrPartition.Code {
+		return
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.lazy {
 		c.drop(id)
+	} else if c.byID[id] != nil {
+		c.invalid[id] = true
 	}
 }

@@ -25,7 +25,7 @@ type listing struct {
 
 // walk lists dir, which ends in a slash or is empty for the root. more is false once fn has stopped the listing.
 func (l *listing) walk(ctx context.Context, dir string) (more bool, err error) {
-	names, err := l.store.names(dir)
+	names, err := l.candidates(dir)
 	if err = l.store.explainMissing(err); missing(err) {
 		return true, nil
 	}
@@ -41,6 +41,19 @@ func (l *listing) walk(ctx context.Context, dir string) (more bool, err error) {
 		}
 	}
 	return true, nil
+}
+
+// candidates returns the entries of dir that the listing must visit. If the prefix names a subdirectory, dir itself is not read, so that
+// the cost of a listing does not depend on the number of other subdirectories.
+func (l *listing) candidates(dir string) ([]string, error) {
+	rest, isAbovePrefix := strings.CutPrefix(l.prefix, dir)
+	name, _, isDirectory := strings.Cut(rest, "/")
+	if isAbovePrefix && isDirectory && fs.ValidPath(name) && name != "." && dir+name != incoming {
+		if info, err := l.store.root.Lstat(dir + name); err == nil && info.IsDir() {
+			return []string{name + "/"}, nil
+		}
+	}
+	return l.store.names(dir)
 }
 
 func (l *listing) visit(ctx context.Context, key string) (more bool, err error) {

@@ -1,6 +1,7 @@
 package objectstore_test
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -34,6 +35,9 @@ func TestDirectoryStaysInside(t *testing.T) {
 		require.NotErrorIs(t, err, objectstore.ErrNotFound, key)
 	}
 	require.Empty(t, list(t, s, "", "", 10), "links are no objects")
+	for _, prefix := range []string{"out/", "../", "./", "/", ".incoming/", "a\x00b/"} {
+		require.Empty(t, list(t, s, prefix, "", 10), prefix)
+	}
 	require.NoError(t, s.Delete(t.Context(), []string{"link"})[0])
 	_, err := os.Lstat(filepath.Join(dir, "link"))
 	require.NoError(t, err)
@@ -119,4 +123,17 @@ func TestDeletedDirectoryHasNoMissingObjects(t *testing.T) {
 		require.NotErrorIs(t, err, objectstore.ErrNotFound, request)
 	}
 	require.Equal(t, []string{"a/b"}, list(t, openDirectory(t, dir), "", "", 10))
+}
+
+func TestDirectoryListingDoesNotReadTheSiblingsOfItsPrefix(t *testing.T) {
+	s := openDirectory(t, t.TempDir())
+	allocationsWith := func(tables int) float64 {
+		for i := range tables {
+			require.NoError(t, s.Put(t.Context(), fmt.Sprintf("tables/%d/data", i), strings.NewReader("x"), 1))
+		}
+		return testing.AllocsPerRun(5, func() { require.Equal(t, []string{"tables/0/data"}, list(t, s, "tables/0/", "", 10)) })
+	}
+	const tables = 40
+	alone := allocationsWith(1)
+	require.Less(t, allocationsWith(tables), alone+tables)
 }

@@ -115,7 +115,7 @@ func (e *RetentionEnforcer) batchingDelay() time.Duration { return e.config.Rete
 // updateGauges exports the size and the earliest due time of a schedule.
 func (e *RetentionEnforcer) updateGauges(s *schedule) {
 	e.partitions.Set(float64(len(s.due)))
-	e.tiered.Set(float64(s.countTiered()))
+	e.tiered.Set(float64(len(s.tiered)))
 	if first := s.earliestDue(); !first.IsZero() {
 		e.earliestDueMs.Store(first.UnixMilli())
 		return
@@ -170,7 +170,7 @@ func (e *RetentionEnforcer) enforce(ctx context.Context, s *schedule, due []rete
 	if err != nil {
 		return err
 	}
-	e.updateTiered(ctx, due)
+	e.updateTiered(ctx, s, due)
 	now := e.worker.Clock.Now()
 	for i, a := range response.Responses {
 		t := due[i]
@@ -192,7 +192,7 @@ func (e *RetentionEnforcer) enforce(ctx context.Context, s *schedule, due []rete
 
 // updateTiered records which of the partitions have older records in another tier. Only a metric depends on it, so
 // after an error the previous values are kept.
-func (e *RetentionEnforcer) updateTiered(ctx context.Context, due []retentionCheck) {
+func (e *RetentionEnforcer) updateTiered(ctx context.Context, s *schedule, due []retentionCheck) {
 	request := ops.GetLogInfoRequest{}
 	for _, t := range due {
 		request.Requests = append(request.Requests, ops.LogRef{TopicID: t.topic.id, Partition: t.partition})
@@ -203,9 +203,10 @@ func (e *RetentionEnforcer) updateTiered(ctx context.Context, due []retentionChe
 	}
 	for i := range response.Responses {
 		t := due[i]
-		delete(t.topic.tiered, t.partition)
+		partition := scheduledPartition{t.topic, t.partition}
+		delete(s.tiered, partition)
 		if response.Responses[i].OlderElsewhere() {
-			t.topic.tiered[t.partition] = true
+			s.tiered[partition] = true
 		}
 	}
 }

@@ -3,6 +3,7 @@ package pruner
 import (
 	"container/heap"
 	"context"
+	"maps"
 	"time"
 
 	"github.com/cpnode/cpnode/ops"
@@ -20,7 +21,8 @@ type schedule struct {
 
 	topics     map[store.TopicID]*topic
 	due        checkHeap
-	generation uint64 // counts the refreshes, to find topics that the latest one did not list
+	tiered     map[scheduledPartition]bool // partitions with older records in another tier
+	generation uint64                      // counts the refreshes, to find topics that the latest one did not list
 }
 
 // topic is a topic that has a retention limit.
@@ -29,9 +31,14 @@ type topic struct {
 	policy     policy
 	partitions int64          // the number of partitions when they were last read; -1 to read them again
 	known      map[int32]bool // partitions that have a check scheduled
-	tiered     map[int32]bool // partitions with older records in another tier
 	generation uint64         // of the last refresh that listed the topic
 	removed    bool           // no longer enforced; its checks are dropped when they become due
+}
+
+// scheduledPartition identifies a partition of a schedule.
+type scheduledPartition struct {
+	topic     *topic
+	partition int32
 }
 
 // retentionCheck is the next scheduled check of one partition.
@@ -57,7 +64,10 @@ func (t *checkHeap) Pop() any {
 }
 
 func newSchedule(plane RetentionControlPlane, pageTopics int, interval time.Duration, random func() float64) *schedule {
-	return &schedule{plane: plane, pageTopics: int64(pageTopics), interval: interval, random: random, topics: map[store.TopicID]*topic{}}
+	return &schedule{
+		plane: plane, pageTopics: int64(pageTopics), interval: interval, random: random,
+		topics: map[store.TopicID]*topic{}, tiered: map[scheduledPartition]bool{},
+	}
 }
 
 // refresh lists all topics. It schedules new partitions, updates changed policies, and removes topics that are deleted,
@@ -86,6 +96,7 @@ func (s *schedule) refresh(ctx context.Context, now time.Time) error {
 			delete(s.topics, id)
 		}
 	}
+	maps.DeleteFunc(s.tiered, func(p scheduledPartition, _ bool) bool { return p.topic.removed })
 	return nil
 }
 
@@ -98,7 +109,7 @@ func (s *schedule) refreshTopic(ctx context.Context, info *ops.TopicInfo, now ti
 	}
 	t := s.topics[info.TopicID]
 	if t == nil {
-		t = &topic{id: info.TopicID, partitions: -1, known: map[int32]bool{}, tiered: map[int32]bool{}}
+		t = &topic{id: info.TopicID, partitions: -1, known: map[int32]bool{}}
 		s.topics[info.TopicID] = t
 	}
 	t.policy = p
@@ -146,16 +157,8 @@ func (s *schedule) popDue(now time.Time) (taken []retentionCheck) {
 // reads its partitions again.
 func (s *schedule) dropPartition(t retentionCheck) {
 	delete(t.topic.known, t.partition)
-	delete(t.topic.tiered, t.partition)
+	delete(s.tiered, scheduledPartition{t.topic, t.partition})
 	t.topic.partitions = -1
-}
-
-// countTiered returns how many partitions have older records in another tier.
-func (s *schedule) countTiered() (n int) {
-	for _, t := range s.topics {
-		n += len(t.tiered)
-	}
-	return n
 }
 
 // earliestDue returns the time of the earliest check, or the zero time if there is none.

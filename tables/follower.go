@@ -51,6 +51,8 @@ type follower struct {
 	state       state
 	table       *iceberg.Table // set while the state is loaded
 	loadFailure error          // set while the state is unreadable
+	// hasNoJoins is true once storedJoins has found nothing in the loaded version.
+	hasNoJoins bool
 	// otherVersion is the metadata file that the previous step saw, if that was not the loaded file.
 	otherVersion string
 
@@ -74,6 +76,7 @@ func (f *follower) setState(s state) {
 	f.state = s
 	f.table = nil
 	f.loadFailure = nil
+	f.hasNoJoins = false
 }
 
 func (f *follower) setLoaded(table *iceberg.Table) {

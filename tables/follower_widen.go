@@ -142,7 +142,12 @@ func (f *follower) storedJoins(t *ops.DescribeTableResponse) []*columns.Join {
 	if !t.HasLevel13 || !f.table.Missed.IsAudited || f.hasDamage(t) {
 		return nil
 	}
-	return f.table.Schema().StoredJoins(f.table.CheckedID, f.table.Missed.Written.Spellings.AreSeparate)
+	if f.hasNoJoins { // every step of an idle table gets here, and the search visits all columns
+		return nil
+	}
+	joins := f.table.Schema().StoredJoins(f.table.CheckedID, f.table.Missed.Written.Spellings.AreSeparate)
+	f.hasNoJoins = len(joins) == 0
+	return joins
 }
 
 func (f *follower) hasDamage(t *ops.DescribeTableResponse) bool {

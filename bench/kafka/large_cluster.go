@@ -17,6 +17,9 @@ import (
 	"github.com/cpnode/cpnode/server/localcluster"
 )
 
+// repeatedAboveGrowth is the growth above which a probe is sampled three times.
+const repeatedAboveGrowth = 10
+
 // sizedNode is one of the two clusters of large-cluster.
 type sizedNode struct {
 	peer    *peer
@@ -144,7 +147,7 @@ func (r *run) measureRelease(ctx context.Context, nodes [2]*sizedNode, binary st
 			if err := n.cluster.Upgrade(ctx); err != nil {
 				return err
 			}
-			// The default length includes one of the node's two scans of its state per minute.
+			// The default length includes a scan of the state for the charts, and the first check of all tables after a start.
 			costs.idle[i], err = n.cluster.MeasureIdle(ctx, r.length(30*time.Second, time.Second))
 			return err
 		})
@@ -166,6 +169,13 @@ func (r *run) measureRelease(ctx context.Context, nodes [2]*sizedNode, binary st
 		for i := range probes {
 			costs.sample(ctx, nodes, &probes[i])
 		}
+		// A periodic job of the node can inflate a sample. The probes that are near the target, on either side, or above it get
+		// three samples, of which the median counts.
+		if pass == 0 {
+			probes = slices.DeleteFunc(slices.Clone(probes), func(p largecluster.Probe) bool {
+				return costs.probes[p.Name].growth() <= repeatedAboveGrowth
+			})
+		}
 	}
 	return costs, ctx.Err()
 }
@@ -179,14 +189,20 @@ func (c *releaseCosts) sample(ctx context.Context, nodes [2]*sizedNode, probe *l
 		cost = new(probeCost)
 		c.probes[probe.Name] = cost
 	}
-	for i, n := range nodes {
-		if cost.err != nil || cost.samples[i].quantile(0.5) > longCallMs {
+	isHeavy := false // the large cluster decides for both
+	for i, n := range slices.Backward(nodes[:]) {
+		if cost.err != nil {
+			return
+		}
+		if cost.samples[i].quantile(0.5) > longCallMs {
+			isHeavy = true
 			continue
 		}
 		_, cost.err = n.peer.measure(ctx, profileName(n.size, probe), func() error {
-			used, err := n.cluster.Sample(ctx, probe, c.idle[i])
+			sample, err := n.cluster.Sample(ctx, probe, c.idle[i], isHeavy)
 			if err == nil {
-				cost.samples[i] = append(cost.samples[i], used)
+				cost.samples[i] = append(cost.samples[i], sample.CPU)
+				isHeavy = sample.IsHeavy
 			}
 			return err
 		})

@@ -48,7 +48,7 @@ func (r *run) reportLargeCluster(probes []largecluster.Probe, ours, baseline *re
 	}
 
 	r.describe("summary of the large cluster")
-	r.report("CPU of the idle node; of the small one", withBaseline(ours, baseline, func(c *releaseCosts) string {
+	r.report("CPU of the idle node just after its start; of the small one", withBaseline(ours, baseline, func(c *releaseCosts) string {
 		return fmt.Sprintf("%s; %s %% of a core", number(100*c.idle[1].Mean), number(100*c.idle[0].Mean))
 	}), target{})
 	for _, name := range []string{largecluster.ApplyProbe, largecluster.GroupListProbe} {

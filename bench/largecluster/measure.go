@@ -11,11 +11,14 @@ import (
 )
 
 const (
-	// A sample repeats its probe until the calls have used sampleCPU, or have taken sampleTime.
-	sampleCPU  = 40 * time.Millisecond
-	sampleTime = 200 * time.Millisecond
-	// A first call that costs less than warmUpCPU is not counted, because it may open connections and fill caches.
-	warmUpCPU = 250 * time.Millisecond
+	// A sample repeats its probe until the calls have used a budget of CPU time, or have taken twice the budget plus maxWait.
+	maxWait = 120 * time.Millisecond
+	// shortBudget is for probes that allocate too little in the node to cause garbage collections.
+	shortBudget = 40 * time.Millisecond
+	// A probe is heavy if a call uses heavyCPU in the node. Its budget must cover several collections, whose cost grows with the heap.
+	heavyCPU            = 5 * time.Millisecond
+	heavyBudgetPerTopic = 50 * time.Microsecond
+	minHeavyBudget      = 250 * time.Millisecond
 	// The node is quiet if it uses less than a fifth of a core above its steady idle use, for quietWindow.
 	quietWindow = 5 * time.Millisecond
 	// maxSettleTime bounds the wait for a quiet node.
@@ -72,32 +75,47 @@ func (c *Cluster) settle(ctx context.Context, idle Idle) error {
 	return nil
 }
 
-// Sample returns the CPU time of one call of a probe, in the node and in the command together, without the node's steady idle use. A
-// periodic job of the node may inflate a sample, so use the median of several.
-func (c *Cluster) Sample(ctx context.Context, p *Probe, idle Idle) (time.Duration, error) {
-	first, err := c.repeat(ctx, p, idle, 0)
-	if err != nil || first >= warmUpCPU {
-		return first, err
-	}
-	return c.repeat(ctx, p, idle, sampleCPU)
+// Sample is the cost of one call of a probe.
+type Sample struct {
+	// CPU is the time in the node and in the command together, without the node's steady idle use.
+	CPU    time.Duration
+	inNode time.Duration
+	// IsHeavy is true if the sample is a mean over enough calls to include the node's garbage collections.
+	IsHeavy bool
 }
 
-// repeat calls a probe at least once, until the calls have used the budget, and returns the mean CPU time of a call.
-func (c *Cluster) repeat(ctx context.Context, p *Probe, idle Idle, budget time.Duration) (time.Duration, error) {
+// Sample measures a probe. isHeavy treats the probe as heavy even if it is cheap on this cluster, so that two clusters can be compared.
+// The first call counts only if it exceeds the budget, because it may open connections and fill caches.
+func (c *Cluster) Sample(ctx context.Context, p *Probe, idle Idle, isHeavy bool) (Sample, error) {
+	s, err := c.repeat(ctx, p, idle, 0)
+	isHeavy = isHeavy || s.inNode >= max(heavyCPU, s.CPU/4) // most of a short command's time is the start of its process
+	budget := shortBudget
+	if isHeavy {
+		budget = max(minHeavyBudget, time.Duration(c.size.topics())*heavyBudgetPerTopic)
+	}
+	if err == nil && s.CPU < max(budget, minHeavyBudget) {
+		s, err = c.repeat(ctx, p, idle, budget)
+	}
+	s.IsHeavy = isHeavy
+	return s, err
+}
+
+// repeat calls a probe at least once, until the calls have used the budget, and returns the mean of the calls.
+func (c *Cluster) repeat(ctx context.Context, p *Probe, idle Idle, budget time.Duration) (Sample, error) {
 	if err := c.settle(ctx, idle); err != nil {
-		return 0, err
+		return Sample{}, err
 	}
 	before, err := c.nodeCPU()
 	if err != nil {
-		return 0, err
+		return Sample{}, err
 	}
 	began := time.Now()
 	var inCommands, inNode, calls time.Duration
-	for calls == 0 || (inCommands+inNode < budget && time.Since(began) < sampleTime) {
+	for calls == 0 || (inCommands+inNode < budget && time.Since(began) < 2*budget+maxWait) {
 		inCommand, callErr := p.call(ctx, c, p.user)
 		now, err := c.nodeCPU()
 		if err := errors.Join(callErr, err); err != nil {
-			return 0, err
+			return Sample{}, err
 		}
 		inCommands += inCommand
 		inNode = now - before
@@ -105,7 +123,8 @@ func (c *Cluster) repeat(ctx context.Context, p *Probe, idle Idle, budget time.D
 	}
 	whileIdle := time.Duration(idle.Steady * float64(time.Since(began)))
 	// A job that was running while Steady was measured may have ended since. The bound keeps such a sample from becoming zero.
-	return (inCommands + inNode - min(whileIdle, inNode/2)) / calls, nil
+	inNode -= min(whileIdle, inNode/2)
+	return Sample{CPU: (inCommands + inNode) / calls, inNode: inNode / calls}, nil
 }
 
 // DescribeAllConfigs sends one DescribeConfigs for all topics, and returns the size of the response in bytes.

@@ -37,10 +37,11 @@ func (e *Embedded) pageRows(limit int64) int {
 func listTopicsExcept(
 	ctx context.Context, e *Embedded, r *ops.ListTopicsRequest, read raftnode.ReadOptions, isHidden func(topic string) bool,
 ) (any, Info, error) {
+	const rowsPerRead = 1000 // a read without a limit would decode all following topics for every page
 	rows := e.pageRows(r.Limit)
 	visible := &ops.ListTopicsResponse{Topics: []ops.TopicInfo{}}
 	for after := r.After; ; {
-		response, info, err := runQuery(ctx, e, &ops.ListTopicsRequest{After: after}, read)
+		response, info, err := runQuery(ctx, e, &ops.ListTopicsRequest{After: after, Limit: rowsPerRead}, read)
 		if err != nil {
 			return nil, info, err
 		}

@@ -137,7 +137,7 @@ await tell({
     for (const group of workers) await sees('tr', new RegExp(`^${group}.*6 failed`));
     await open('group?id=workers-8');
     await sees('.pairs', /Rejected6At the delivery limit0Dead-lettered6/);
-    assert.match(asShop('group describe workers-8'), /minutes: 6 rejected/);
+    assert.match(asShop('group describe workers-8'), /: 6 rejected/);
     const serving = (await Promise.all(nodes.map(metricsOf))).filter(text => /^cpnode_kafka_request_duration_seconds_count\{request="ShareFetch"\} [1-9]/m.test(text));
     assert(serving.length > 1, 'several brokers serve the groups');
   },

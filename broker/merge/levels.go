@@ -45,8 +45,7 @@ type settledLevels struct {
 func (c *cycle) mergeUpperUnlessSettled(ctx context.Context, oldest map[partitionRange]int64) (again bool, err error) {
 	last := &c.merger.settled
 	period := c.turn() / shardTurns
-	c.standsStill = c.swapped == 0 && last.oldest != nil && maps.Equal(oldest, last.oldest)
-	if c.standsStill && period == last.shardPeriod {
+	if c.swapped == 0 && period == last.shardPeriod && maps.Equal(oldest, last.oldest) {
 		return false, nil
 	}
 	*last = settledLevels{}

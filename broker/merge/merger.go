@@ -143,8 +143,6 @@ type cycle struct {
 
 	totals  Totals
 	swapped int // runs that the state took
-	// standsStill is true if level 0 has not changed since a scan of the upper levels that found nothing to merge.
-	standsStill bool
 }
 
 // untilNextInterval is the wait after a cycle that has left nothing to do before the next interval.
@@ -169,27 +167,15 @@ func (m *Merger) step(ctx context.Context) (wait time.Duration, err error) {
 		return m.config.Interval, nil
 	}
 	var next time.Time
-	began := m.worker.Clock.Now()
 	_, err = m.inCycle(ctx, func(c *cycle) (err error) {
+		next = time.UnixMilli((c.turn() + 1) * m.intervalMs()).Add(m.config.MinAge)
 		wait, err = c.runShare(ctx)
-		turn := c.turn() + 1
-		if err == nil && wait == untilNextInterval && c.standsStill && c.totals == (Totals{}) {
-			turn += m.turnsToSkip(m.worker.Clock.Since(began))
-		}
-		next = time.UnixMilli(turn * m.intervalMs()).Add(m.config.MinAge)
 		if m.worker.Clock.Since(m.buffer.used) >= keepBufferFor {
 			m.buffer.release()
 		}
 		return err
 	})
 	return min(wait, max(m.worker.Clock.Until(next), 0)), err
-}
-
-// turnsToSkip returns how many intervals the merger omits after a cycle that has found nothing to do. Such a cycle still scans all
-// partitions, which should take about 1% of the time at most. The result is bounded, so that the merger visits each of its shards.
-func (m *Merger) turnsToSkip(cycleTime time.Duration) int64 {
-	const pauseFactor = 100
-	return min(pauseFactor*cycleTime.Milliseconds()/m.intervalMs(), shardTurns-1)
 }
 
 func (m *Merger) intervalMs() int64 { return max(m.config.Interval.Milliseconds(), 1) }

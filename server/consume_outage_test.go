@@ -112,7 +112,7 @@ func TestConsumingInAGroupCommitsAfterARestart(t *testing.T) {
 }
 
 func TestConsumeWaitsForAnOpenTransaction(t *testing.T) {
-	for position, want := range map[string]string{"start": "pending", "1": "later", "end": "pending"} {
+	for position, want := range map[string]string{"start": "pending", "1": "later", "end": "pending", "0": "pending"} {
 		t.Run(position, func(t *testing.T) {
 			testbed.Run(t, func(t *testbed.Bed) {
 				warning, printed := consumeBehindTransaction(t, position)
@@ -124,14 +124,14 @@ func TestConsumeWaitsForAnOpenTransaction(t *testing.T) {
 }
 
 // consumeBehindTransaction reads one record of a topic with an open transaction, and commits the transaction at the first warning. For
-// the position "end", the transaction opens while the consumer is idle.
+// the position "start", the transaction opens while the consumer is idle.
 func consumeBehindTransaction(t *testbed.Bed, position string) (warning, printed string) {
 	s := t.StartReadyNode(t.NodeConfig())
 	createTopic(t, s, "orders", 1, nil)
 	producer := kafkaClient(t, s, kgo.TransactionalID("slow"), kgo.DefaultProduceTopic("orders"))
 	require.NoError(t, producer.BeginTransaction())
 	write := func() { producer.ProduceSync(t.Context(), kgo.StringRecord("pending"), kgo.StringRecord("later")) }
-	if position == "end" {
+	if position == "start" {
 		time.AfterFunc(5*time.Second, write)
 	} else {
 		write()

@@ -115,9 +115,9 @@ func (c *Client) newConsumer(ctx context.Context, out io.Writer, o ConsumeOption
 	if err != nil {
 		return nil, err
 	}
-	// A start may be behind an open transaction. Only a number of records before the end counts from the last stable offset.
+	// A start may be behind an open transaction. As in Kafka, the end of the committed records is the last stable offset.
 	startWithin := only(spans[o.Topic], o.Partitions)
-	if o.ReadCommitted && !o.From.countsRecords() {
+	if o.ReadCommitted && o.From.kind != beforeEnd {
 		startWithin = only(withUnstable[o.Topic], o.Partitions)
 	}
 	if doubt := o.From.overshoot(o.Topic, startWithin, time.Now()); doubt != "" {

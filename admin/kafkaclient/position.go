@@ -79,9 +79,6 @@ func parseTime(text string, now time.Time) (time.Time, bool) {
 	return time.Time{}, false
 }
 
-// countsRecords reports whether the position is a number of records before the end.
-func (at Position) countsRecords() bool { return at.kind == beforeEnd && at.n > 0 }
-
 // Precedes reports whether a position is certainly before another one. Positions of different kinds are not comparable.
 func (at Position) Precedes(other Position) bool {
 	if at.kind == beforeEnd {
@@ -158,7 +155,7 @@ func only(spans map[int32]span, partitions []int32) map[int32]span {
 func (c *Client) resolve(
 	ctx context.Context, topic string, spans map[int32]span, at Position, committed bool,
 ) (offsets map[int32]int64, err error) {
-	if at.countsRecords() {
+	if at.kind == beforeEnd && at.n > 0 {
 		return acrossFailover(ctx, func() (map[int32]int64, error) { return c.tails(ctx, topic, spans, at.n, committed) })
 	}
 	var byTime kadm.ListedOffsets

@@ -22,7 +22,7 @@ import (
 func TestSearchIsRightOrReportsWhatItOmits(t *testing.T) {
 	for name, test := range map[string]func(page){
 		"large records": testSearchingLargeRecords, "numbers": testSearchingNumbers, "schemas": testSearchingWithSchemas,
-		"time range": testSearchingATimeRange, "changing topic": testFollowingAChangingTopic,
+		"time range": testSearchingATimeRange, "first offsets": testFindingFirstOffsets, "changing topic": testFollowingAChangingTopic,
 	} {
 		t.Run(name, func(t *testing.T) {
 			testbed.Run(t, func(t *testbed.Bed) {
@@ -211,4 +211,20 @@ func testFollowingAChangingTopic(p page) {
 	_, body := post(p.Bed, p.server, "records", nextPage, func(*http.Request) {})
 	require.Contains(p, string(body), "was deleted and created again")
 	require.Equal(p, []string{"again"}, follow())
+}
+
+func testFindingFirstOffsets(p page) {
+	createTopic(p.Bed, p.server, "aged", 4, inBucket)
+	since := time.Now().Add(-time.Minute)
+	var records []*kgo.Record
+	for partition, ages := range []string{"new new new", "old old new old", "old", "old new new"} {
+		for age := range strings.FieldsSeq(ages) {
+			timestamp := map[string]time.Time{"old": since.Add(-time.Hour), "new": since}[age]
+			records = append(records, &kgo.Record{Topic: "aged", Partition: int32(partition), Timestamp: timestamp})
+		}
+	}
+	producer := kafkaClient(p.Bed, p.server, kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	require.NoError(p, producer.ProduceSync(p.Context(), records...).FirstErr())
+	request := console.FirstOffsetsRequest{Topic: "aged", Partitions: []int32{3, 2, 1, 0}, Since: since.UnixMilli()}
+	require.Equal(p, []int64{1, -1, 2, 0}, askConsole[console.FirstOffsets](p.Bed, p.server, "first-offsets", request).Offsets)
 }

@@ -2,6 +2,7 @@ package console
 
 import (
 	"context"
+	"slices"
 
 	"github.com/cpnode/cpnode/ops"
 )
@@ -23,27 +24,32 @@ type FirstOffsets struct {
 	Offsets []int64 `json:"offsets"`
 }
 
-// Search reads one record of each partition through records.
+// Search reads one record of each partition through records, which reads the partitions concurrently.
 func (r *FirstOffsetsRequest) Search(
 	ctx context.Context, records func(context.Context, *RecordsRequest) (*RecordsPage, error),
 ) (*FirstOffsets, error) {
 	if len(r.Partitions) > MaxSearchedPartitions {
 		return nil, ops.Errorf(ops.InvalidRequest, "partitions: must be at most %d", MaxSearchedPartitions)
 	}
-	found := &FirstOffsets{Offsets: []int64{}}
+	found := &FirstOffsets{Offsets: slices.Repeat([]int64{-1}, len(r.Partitions))}
+	request := &RecordsRequest{Topic: r.Topic, Since: r.Since, FirstOfEach: true, FieldBytes: minFieldBytes}
 	for _, partition := range r.Partitions {
-		request := &RecordsRequest{Topic: r.Topic, Partition: &partition, Since: r.Since, Limit: 1, FieldBytes: minFieldBytes}
+		request.Ranges = append(request.Ranges, Range{Partition: partition, To: -1})
+	}
+	for len(request.Ranges) > 0 {
+		request.Limit = len(request.Ranges)
 		page, err := records(ctx, request)
-		switch {
-		case err != nil:
+		if err != nil {
 			return nil, err
-		case len(page.Records) > 0 && page.Records[0].Kind != KindUnreadable:
-			found.Offsets = append(found.Offsets, page.Records[0].Offset)
-		case len(page.Records) == 0 && len(page.Rest) == 0:
-			found.Offsets = append(found.Offsets, -1)
-		default:
-			return nil, ops.Errorf(ops.InvalidRequest, "the records of partition %d cannot be read now", partition)
 		}
+		isUnreadable := slices.ContainsFunc(page.Records, func(record Record) bool { return record.Kind == KindUnreadable })
+		if isUnreadable || page.Problem != "" || ctx.Err() != nil {
+			return nil, ops.Errorf(ops.InvalidRequest, "the records cannot be read now")
+		}
+		for _, record := range page.Records {
+			found.Offsets[slices.Index(r.Partitions, record.Partition)] = record.Offset
+		}
+		request.Ranges = page.Rest
 	}
 	return found, nil
 }

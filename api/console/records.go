@@ -52,6 +52,8 @@ type RecordsRequest struct {
 	Limit int    `json:"limit"`
 	// FieldBytes is the size to which a record's key, its value, and all its headers together are each truncated.
 	FieldBytes int `json:"field_bytes"`
+	// FirstOfEach limits the page to one record of each partition.
+	FirstOfEach bool `json:"-"`
 	// Decode is provided by the server if the server knows a registry.
 	Decode Decoder `json:"-"`
 }

@@ -61,6 +61,10 @@ func (s *scan) run(ctx context.Context) (*console.RecordsPage, error) {
 		s.page.Records = append(s.page.Records, next.found[0])
 		next.reached = next.found[0].Timestamp
 		next.found = next.found[1:]
+		if s.request.FirstOfEach {
+			next.found = nil
+			next.unread.From = next.unread.To
+		}
 	}
 	s.summarize()
 	return &s.page, nil

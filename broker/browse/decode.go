@@ -119,7 +119,8 @@ func (s *scan) beginsPastUntil(p part) bool {
 	if p.row.TimestampType == 1 {
 		return p.row.LogAppendTimestamp >= s.request.Until
 	}
-	return p.batch.FirstTimestamp() >= s.request.Until
+	// In a compacted batch, the first timestamp can be a delete horizon, which is later than all records.
+	return min(p.batch.FirstTimestamp(), p.batch.MaxTimestamp()) >= s.request.Until
 }
 
 func compareOffset(r console.Record, offset int64) int { return cmp.Compare(r.Offset, offset) }

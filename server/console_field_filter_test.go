@@ -19,6 +19,7 @@ func testFieldFilter(t *testbed.Bed, s *server.Server) {
 		{Key: []byte("adam"), Value: []byte("status: paid")},
 		{Key: []byte("ada")},
 		{Value: []byte(`{"price": 10.0, "name": "Zo\u00eb M\u00fcller", "firm": "AT\u0026T", "url": "a\/b"}`)},
+		{Value: []byte(`{"m": [[1, 2], [3, 4]], "ids[]": 5}`)},
 	}
 	for _, r := range records {
 		r.Topic = "fields"
@@ -39,6 +40,9 @@ func testFieldFilter(t *testbed.Bed, s *server.Server) {
 		{"$.items[1].sku", "milk", []int64{0}},
 		{"items[*].sku", "milk", []int64{0}},
 		{"items.0.sku", "milk", nil},
+		{"m[0]", "3", nil},
+		{"m[1][0]", "3", []int64{6}},
+		{"ids[]", "5", []int64{6}},
 		{"price", "10", []int64{5}},
 		{"price", "1", nil},
 		{"", "Müller", []int64{5}},

@@ -23,12 +23,20 @@ func parseField(field string) (part, path string) {
 	if belowRoot, hasRoot := strings.CutPrefix(field, "$"); hasRoot && strings.IndexAny(belowRoot, ".[") == 0 {
 		field = inValue + belowRoot
 	}
-	field = anyElement.ReplaceAllString(field, "")
-	field = strings.TrimPrefix(arrayIndex.ReplaceAllString(field, ".$1"), ".")
+	field = withoutBrackets(field)
 	if part, path, _ = strings.Cut(field, "."); part == inKey || part == inValue {
 		return part, path
 	}
 	return inValue, field
+}
+
+// withoutBrackets rewrites items[0].sku to items.0.sku, and items[*].sku to items.sku.
+func withoutBrackets(path string) string {
+	if !strings.Contains(path, "[") {
+		return path
+	}
+	path = anyElement.ReplaceAllString(path, "")
+	return strings.TrimPrefix(arrayIndex.ReplaceAllString(path, ".$1"), ".")
 }
 
 // partHas looks at a path in the JSON of a key, a value or a header. The empty path is the part itself, which need not be JSON. Any
@@ -54,12 +62,13 @@ func jsonHas(value any, path, wanted string) bool {
 			return true
 		}
 		first, rest, _ := strings.Cut(path, ".")
-		if i, err := strconv.ParseUint(first, 10, 31); err == nil && int(i) < len(value) && jsonHas(value[i], rest, wanted) {
-			return true
+		if i, err := strconv.ParseUint(first, 10, 31); err == nil {
+			return int(i) < len(value) && jsonHas(value[i], rest, wanted)
 		}
 		return slices.ContainsFunc(value, func(element any) bool { return jsonHas(element, path, wanted) })
 	case map[string]any:
 		for name, member := range value {
+			name = withoutBrackets(name) // as the path is
 			rest, isBelow := strings.CutPrefix(path, name+".")
 			if name == path {
 				rest = ""

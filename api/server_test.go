@@ -374,14 +374,14 @@ func TestEveryErrorCodeHasItsStatus(t *testing.T) {
 	for code, status := range map[ops.Code]int{
 		ops.InvalidRequest: 400, ops.Unauthenticated: 401, ops.Unauthorized: 403, ops.UnknownOperation: 404, ops.MethodNotAllowed: 405,
 		ops.ObjectKeyConflict: 409, ops.ObjectKeyFenced: 409, ops.InlineRefused: 409, ops.ClusterReadOnly: 409,
-		ops.RequestTooLarge: 413, ops.UnsupportedMediaType: 415, ops.Overloaded: 429,
+		ops.RequestTooLarge: 413, ops.UnsupportedMediaType: 415, ops.Overloaded: 429, ops.ThrottlingQuotaExceeded: 429,
 		ops.Internal: 500, ops.UnsupportedFeatureLevel: 501, ops.NoLeader: 503,
 		ops.ShuttingDown: 503, ops.StorageFull: 503, ops.NodeCorrupt: 503,
 		ops.OutcomeUnknown: 504, ops.NotCaughtUp: 504, "A_CODE_OF_A_LATER_RELEASE": 500,
 	} {
 		require.Equal(t, status, Status(code), code)
 	}
-	require.Len(t, protocol.Errors, 20)
+	require.Len(t, protocol.Errors, 21)
 }
 
 func TestOverload(t *testing.T) {

@@ -89,7 +89,7 @@ func TestDevStartsAlthoughADeclaredTopicHasGainedPartitions(t *testing.T) {
 	first.stop()
 
 	second := runDev(t, "--data-dir", data, "--apply", secretFile(t, "topics: [{name: orders, partitions: 2, config: {retention.ms: 1d}}]"))
-	require.Contains(t, second.await("Ready."), "warning: topic orders: has 3 partitions, not 2")
+	require.Contains(t, second.await("Ready."), "warning: topic orders has 3 partitions, not 2")
 	require.Contains(t, typing(t, exitOK, "", "topic describe orders -o json "+second.endpoints()), "86400000")
 }
 

@@ -61,7 +61,7 @@ func TestEmptyListsAndRefusalsSayWhatToDo(t *testing.T) {
 		require.Equal(t, exitFailed, r.code, args)
 		require.Contains(t, r.stderr, want)
 	}
-	require.Contains(t, typing(t, exitUsage, "", "topic create a/b "+endpoint), "the name must be 1 to 249 letters")
+	require.Contains(t, typing(t, exitFailed, "", "topic create a/b "+endpoint), "the name must be 1 to 249 letters")
 }
 
 // A person is told who did not answer as a node would, without a code for programs.

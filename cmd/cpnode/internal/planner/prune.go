@@ -107,6 +107,7 @@ func (p *plan) pruneTopics(ctx context.Context, all []ops.TopicInfo) error {
 			pruned = append(pruned, t)
 		}
 	}
+	slices.SortFunc(pruned, func(a, b ops.TopicInfo) int { return strings.Compare(a.TopicName, b.TopicName) })
 	return p.addPrunedTopics(ctx, pruned)
 }
 

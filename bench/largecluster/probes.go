@@ -111,6 +111,7 @@ func uiProbes() []Probe {
 		ui("group-ids", "{}").filtered(),
 		ui("groups", "{}").filtered(),
 		ui("group", group).filtered(),
+		ui("group-types", group).filtered(),
 		ui("get-group-lag", group).filtered(),
 		ui("check-group-config", `{"set":{"share.delivery.count.limit":"3"}}`),
 		ui("list-tables", "{}").filtered(),

@@ -17,9 +17,7 @@ func (s *side) setGroupConfig(id string, config map[string]string) {
 	client, err := kafkaclient.Connect(s.t.Context(), kafkaclient.Config{Brokers: []string{s.addr}})
 	require.NoError(s.t, err)
 	defer client.Close()
-	change, err := client.PlanGroupConfig(s.t.Context(), id, config, nil)
-	require.NoError(s.t, err)
-	require.NoError(s.t, client.ApplyGroupConfig(s.t.Context(), change))
+	require.NoError(s.t, client.AlterGroupConfig(s.t.Context(), id, config, nil, false))
 }
 
 func TestGroupConfigsAreCopied(t *testing.T) {

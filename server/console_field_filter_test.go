@@ -34,7 +34,7 @@ func testFieldFilter(t *testbed.Bed, s *server.Server) {
 		{"customer.id", "9007199254740992", nil},
 		{"status", "paid", []int64{0}},
 		{"status", "null", []int64{2}},
-		{"status", "", []int64{0, 1}},
+		{"status", "", []int64{0, 1, 2}},
 		{"items", "", []int64{0}},
 		{"items.sku", "milk", []int64{0}},
 		{"$.items[1].sku", "milk", []int64{0}},

@@ -83,7 +83,7 @@ func jsonHas(value any, path, wanted string) bool {
 	case json.Number:
 		return path == "" && equals(trimFraction(string(value)), trimFraction(wanted))
 	case nil:
-		return path == "" && wanted == "null"
+		return path == "" && equals("null", wanted)
 	}
 	return path == "" && equals(fmt.Sprint(value), wanted)
 }

@@ -84,6 +84,8 @@ type consumer struct {
 	partitionCount int // of the topic, as far as it is known; it can grow
 
 	times timeRange
+	// started has the partitions in which a record at or after the start time was read.
+	started map[int32]bool
 
 	// nextStallCheck is when an idle consumer next looks for an open transaction, unless it has reported one.
 	nextStallCheck time.Time
@@ -124,6 +126,7 @@ func (c *Client) newConsumer(ctx context.Context, out io.Writer, o ConsumeOption
 		o.Warn(doubt)
 	}
 	r := &consumer{ConsumeOptions: o, client: c, out: out, spans: spans[o.Topic], next: map[int32]int64{}, lookAt: time.Now().Add(idleTime)}
+	r.started = map[int32]bool{}
 	r.deletedBelow = map[int32]int64{}
 	r.unreadableAt = map[int32]int64{}
 	if r.starts, err = c.resolve(ctx, o.Topic, startWithin, o.From, o.ReadCommitted); err != nil {
@@ -325,7 +328,7 @@ func (r *consumer) print(ctx context.Context, fetches kgo.Fetches) (map[int32]in
 			w.mark(record.Partition, end)
 			continue
 		}
-		if !record.Attrs.IsControl() && r.selectByTime(record) {
+		if !record.Attrs.IsControl() && !r.precedesStart(record) && r.selectByTime(record) {
 			r.partitionCount = max(r.partitionCount, len(r.spans), len(r.starts), int(record.Partition)+1)
 			w.text = r.Format(w.text, record, r.partitionCount)
 			r.printed++

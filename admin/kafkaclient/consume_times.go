@@ -50,6 +50,17 @@ func (r *consumer) selectByTime(record *kgo.Record) bool {
 	return !isEarly && !isLate
 }
 
+// precedesStart reports whether a record that existed at the start is before the partition's first record at or after a start time.
+// The broker's lookup can end at an earlier transaction marker, which has the time of the commit instead of the records' time.
+func (r *consumer) precedesStart(record *kgo.Record) bool {
+	hasStartTime := r.From.kind == atTime && r.Group == ""
+	if !hasStartTime || r.started[record.Partition] || record.Offset >= r.spans[record.Partition].end {
+		return false
+	}
+	r.started[record.Partition] = TimestampMillis(record) >= r.From.n
+	return !r.started[record.Partition]
+}
+
 // isPast takes the timestamp of a partition's next record, and reports whether the search of the partition ends.
 func (t *timeRange) isPast(partition int32, timestamp int64) bool {
 	if timestamp < t.horizon {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/cpnode/cpnode/internal/net/loopback"
 )
@@ -51,4 +52,22 @@ func TestATimeRangeHasItsRecordsInAnyOrder(t *testing.T) {
 	require.Equal(t, want.String(), bounded.stdout)
 	require.Contains(t, bounded.stderr, "the last 5 offsets of topic t were not searched")
 	require.Equal(t, want.String()+"very late\n", typing(t, exitOK, "", consume+" --lateness 1d"))
+}
+
+func TestAStartTimeIgnoresTransactionMarkers(t *testing.T) {
+	t.Parallel()
+	addr, err := loopback.FreeAddr()
+	require.NoError(t, err)
+	at := " --endpoints " + startDev(t, filepath.Join(t.TempDir(), "data"), "--kafka.listen.addr="+addr).URL()
+	typing(t, exitOK, "", "topic create t --partitions 1"+at)
+	producer, err := kgo.NewClient(kgo.SeedBrokers(addr), kgo.TransactionalID("replay"), kgo.DefaultProduceTopic("t"))
+	require.NoError(t, err)
+	defer producer.Close()
+	for _, hoursAgo := range []int{5, 4, 1, 3} {
+		record := &kgo.Record{Value: fmt.Append(nil, hoursAgo), Timestamp: time.Now().Add(-time.Duration(hoursAgo) * time.Hour)}
+		require.NoError(t, producer.BeginTransaction())
+		require.NoError(t, producer.ProduceSync(t.Context(), record).FirstErr())
+		require.NoError(t, producer.EndTransaction(t.Context(), kgo.TryCommit))
+	}
+	require.Equal(t, "1\n3\n", typing(t, exitOK, "", "topic consume t -e --offset -2h"+at))
 }

@@ -4,8 +4,7 @@
 //	go run ./bench [--kafka test/e2e/kafka/peer] [--only NAME,...] [--quick] [--profile DIR]
 //
 // --peer etcd compares the control plane with etcd.
-// --kafka compares with Apache Kafka. `--only speed` prints the table of the targets for speed, and each of its rows
-// names the work that measures that row alone.
+// --kafka compares with Apache Kafka.
 package main
 
 import (

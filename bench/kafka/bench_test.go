@@ -49,6 +49,19 @@ func TestQuickBill(t *testing.T) {
 		Measured: report.Rows[2].Measured, Target: "≤ 1 %"})
 }
 
+func TestSetSelectsItsWorks(t *testing.T) {
+	selected, err := Options{Only: "tail,scrub", More: CheckoutWorks()}.selectWorks()
+	require.NoError(t, err)
+	require.Len(t, selected, 3)
+	for only, want := range map[string]string{
+		"java-defaults":    "java-defaults needs --kafka",
+		"scrub-read,scrub": `"scrub-read" is named twice`,
+		"tail,":            `unknown work ""`,
+	} {
+		require.ErrorContains(t, Options{Only: only, More: CheckoutWorks()}.Validate(), want)
+	}
+}
+
 func TestBillOfKnownCounts(t *testing.T) {
 	records := recordsIn(100)
 	kafka := billCounts{written: records, logGrowth: 300e6, clientsAcross: 50e6, brokersAcross: 200e6}

@@ -140,8 +140,6 @@ func (r *run) onBilledNodes(ctx context.Context, adjust func(*peer), m measure) 
 }
 
 func (r *run) compareBills(loads []billLoad, own, theirs map[billLoad]billCounts) {
-	drawn := chart{name: "bill", title: "A month of 10 MB/s, kept for three days, without machines", format: "$%s",
-		parts: []string{"storage", "requests", "between zones"}}
 	r.describe("the bill against Apache Kafka's")
 	for _, load := range loads {
 		a, b := own[load], theirs[load]
@@ -156,12 +154,7 @@ func (r *run) compareBills(loads []billLoad, own, theirs map[billLoad]billCounts
 			r.atMost(load.String(), share(billRate), 0.4, " times")
 			r.atLeast(load.String()+", throughput", min(a.rate(a.written), billRate)/min(b.rate(b.written), billRate), sustainedShare, " times")
 		}
-		for i, counts := range []billCounts{a, b} {
-			of := counts.billAt(billRate)
-			drawn.bars = append(drawn.bars, bar{[]string{"cpnode", "Kafka"}[i] + ", " + load.String(), []float64{of.storage, of.requests, of.zones}})
-		}
 	}
-	r.table.charts = append(r.table.charts, drawn)
 }
 
 // countBill runs a load, and counts once it is steady.

@@ -60,14 +60,21 @@ func (r *run) onNodes(ctx context.Context, adjust func(*peer), m measure, flags 
 	return m(ctx, p)
 }
 
-// inTurnsWithBaseline is versus with a measure for each side.
+// inTurnsWithBaseline measures this release and the baseline on new clusters, in order and then in reverse, to cancel out drift.
 func (r *run) inTurnsWithBaseline(ctx context.Context, ours, baseline measure) error {
-	return r.versus(ctx, func(ctx context.Context, p *peer) error {
-		if p.baseline {
-			return baseline(ctx, p)
+	for _, isBaseline := range []bool{false, true, true, false} {
+		var err error
+		switch {
+		case !isBaseline:
+			err = r.onCpnode(ctx, ours)
+		case r.baseline != "":
+			err = r.onNodes(ctx, (*peer).useBaseline, baseline)
 		}
-		return ours(ctx, p)
-	})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (p *peer) useBaseline() {

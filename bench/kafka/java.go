@@ -45,6 +45,19 @@ func javaProducer(ctx context.Context, r *run) error {
 	return nil
 }
 
+// javaDefaults measures the highest rate of Java producers with their default settings, beside a consumer group.
+func javaDefaults(ctx context.Context, r *run) error {
+	load := billLoad{partitions: 100, flatOut: true}
+	ownCounts, kafkaCounts, err := r.countBills(ctx, []billLoad{load})
+	if err != nil {
+		return err
+	}
+	own, kafka := ownCounts[load], kafkaCounts[load]
+	r.describe("Java with its defaults, %s", load)
+	r.atLeast("MB/s against Apache Kafka's", ratio(own.rate(own.written), kafka.rate(kafka.written)), 1, " times")
+	return nil
+}
+
 // ofLargeBatches fills in and reports the result, after a warm-up of so many MB.
 func (result *javaResult) ofLargeBatches(warmUp float64) measure {
 	return func(ctx context.Context, p *peer) (err error) {

@@ -92,7 +92,10 @@ func (p *peer) lowFlow(
 
 // diskAmplification is NaN if the nodes' directories are in memory, where Linux counts no writes.
 func (f flow) diskAmplification() float64 {
-	most := f.mostWritten()
+	var most int64
+	for _, used := range f.used {
+		most = max(most, used.Written)
+	}
 	if most == 0 {
 		return math.NaN()
 	}

@@ -2,7 +2,6 @@ package kafka
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -10,7 +9,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"time"
 
 	"github.com/cpnode/cpnode/server/localcluster"
 )
@@ -133,33 +131,4 @@ func scaleCopy(ctx context.Context, r *run, source *peer) error {
 	r.withRequests(three).note("three brokers", three.rate(s.sent), " MB/s")
 	r.atLeast("ratio", ratio(one.took, three.took), 2.5, " times")
 	return nil
-}
-
-// besideCopy is what small writes and a copy got beside each other.
-type besideCopy struct {
-	p99      pair
-	copyRate float64 // MB/s
-}
-
-func (p *peer) writeBesideCopy(ctx context.Context, topic string) (result besideCopy, _ error) {
-	r, length := p.run, p.run.length(10*time.Second, time.Second)
-	l, err := p.live(ctx, everyZone(), zones...)
-	if err != nil {
-		return result, err
-	}
-	without, err := l.flow(ctx, "without", smallRate, length)
-	if err != nil {
-		return result, err
-	}
-	if err := p.startMigration(ctx, topic); err != nil {
-		return result, err
-	}
-	during, err := l.flow(ctx, "during", smallRate, length)
-	copied, countErr := p.awaitStored(ctx, topic, 0)
-	result.p99 = pair{own: during.produce.quantile(0.99), other: without.produce.quantile(0.99), unit: " ms", otherName: "without a copy"}
-	result.copyRate = during.rate(copied)
-	r.noteLatency("produce without a copy", without.produce)
-	r.noteLatency("produce beside it", during.produce)
-	r.withRequests(during.phase).note("the copy", result.copyRate, " MB/s")
-	return result, errors.Join(err, countErr)
 }

@@ -40,7 +40,6 @@ type Options struct {
 	Quick    bool          // small sizes, as a smoke test
 	Duration time.Duration // of a measured phase; 0 is the workload's default
 	Profiles string        // directory for profiles; optional
-	Charts   string        // existing directory for charts; optional
 	Objects  string        // directory for the bucket's objects
 	Keep     bool          // keep the brokers' logs
 	Serve    string        // space-separated extra flags of cpnode serve
@@ -68,7 +67,6 @@ func (o *Options) AddFlags(flags *pflag.FlagSet) {
 	flags.DurationVar(&o.Duration, "for", 0, "length of each timed phase, instead of the workload's default")
 	flags.StringVar(&o.Profiles, "profile", "", "`directory` for CPU and heap profiles of each broker in each measured phase")
 	if o.More != nil {
-		flags.StringVar(&o.Charts, "charts", "", "existing `directory` for charts as SVG; they need --kafka")
 		flags.StringVar(&o.MirrorMaker, "mirrormaker", "", "Java `classpath` of MirrorMaker 2, which migrate-copy then compares with")
 		flags.StringArrayVar(&o.ProducerConfig, "producer-config", nil,
 			"`KEY=VALUE` for the producers of the matrix, repeatable; franz-go and sarama accept only linger.ms")
@@ -95,9 +93,6 @@ func (o Options) resolve() (options, error) {
 	if o.Duration != 0 && o.Duration < time.Second {
 		return options{}, errors.New("--for must be at least 1s")
 	}
-	if info, err := os.Stat(o.Charts); o.Charts != "" && (err != nil || !info.IsDir()) {
-		return options{}, fmt.Errorf("--charts: %s is not a directory", o.Charts)
-	}
 	matrix := matrixOptions{producerConfig: o.ProducerConfig, topicConfig: o.TopicConfig, producers: o.Producers}
 	failover := failoverOptions{kills: o.Kills, clientConfig: o.ClientConfig}
 	if err := errors.Join(matrix.validate(), failover.validate()); err != nil {
@@ -110,7 +105,7 @@ func (o Options) resolve() (options, error) {
 	works, err := o.selectWorks()
 	return options{
 		kafka: o.Script, binary: o.Binary, baseline: o.Baseline, works: works, quick: o.Quick, duration: o.Duration,
-		profiles: o.Profiles, charts: o.Charts, objects: cmp.Or(o.Objects, objectsDirectory()), keep: o.Keep, flags: strings.Fields(o.Serve),
+		profiles: o.Profiles, objects: cmp.Or(o.Objects, objectsDirectory()), keep: o.Keep, flags: strings.Fields(o.Serve),
 		mirrorMaker: o.MirrorMaker, matrix: matrix, failover: failover, probes: probes,
 	}, err
 }
@@ -124,7 +119,6 @@ type options struct {
 	quick    bool
 	duration time.Duration // of a measured phase; 0: the work's own
 	profiles string        // directory
-	charts   string        // directory
 	objects  string        // directory
 	keep     bool
 	flags    []string // of cpnode serve
@@ -178,13 +172,10 @@ func (o options) runWorks(ctx context.Context, dir string) (_ *Report, err error
 		if failed := r.execute(ctx); failed != nil { // the other works are measured all the same
 			reason, _, _ := strings.Cut(failed.Error(), "\n")
 			r.report("failed", strings.ReplaceAll(reason, "|", "/"), target{missed: true})
-			if w.set != "" {
-				r.compare(speedRow{figure: "failed", target: target{missed: true}})
-			}
 			err = errors.Join(err, fmt.Errorf("%s: %w", w.name, failed))
 		}
 	}
-	return results.report(), errors.Join(err, ctx.Err(), results.writeCharts(o.charts))
+	return results.report(), errors.Join(err, ctx.Err())
 }
 
 // offered returns a new slice.

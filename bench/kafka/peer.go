@@ -23,7 +23,7 @@ var zones = []string{"a", "b", "c"}
 // anyZone is the zone of a client that names none: its partitions are spread over all brokers.
 const anyZone = ""
 
-// peer is three brokers, of cpnode or of Apache Kafka, or the relay that passes for three.
+// peer is three brokers, of cpnode or of Apache Kafka.
 type peer struct {
 	run                              *run
 	name                             string
@@ -38,7 +38,7 @@ type peer struct {
 	// transport has options that every client needs, such as TLS.
 	transport []kgo.Opt
 
-	// The remaining fields are nil for Apache Kafka. The relay has only a bucket and a listener for profiles.
+	// The remaining fields are nil for Apache Kafka.
 	cluster    *localcluster.Cluster
 	baseline   bool // it runs an earlier release
 	bucket     *s3sim.Server

@@ -42,19 +42,6 @@ func (s *stream) coldReplay(ctx context.Context, by replayer) (measured phase, r
 	return s.timeReplay(ctx, by)
 }
 
-// timedReplay is coldReplay or secondReplay.
-type timedReplay func(*stream, context.Context, replayer) (measured phase, read int64, err error)
-
-// secondReplay restarts nothing, and so suits the relay too, which would lose its offsets. The backlog must be several times a broker's
-// cache, whose content is then gone before the replay reaches it.
-func (s *stream) secondReplay(ctx context.Context, by replayer) (measured phase, read int64, err error) {
-	s.closeProducers()
-	if _, err := s.replay(ctx, by.zone, replayLimit); err != nil {
-		return measured, 0, err
-	}
-	return s.timeReplay(ctx, by)
-}
-
 func (s *stream) timeReplay(ctx context.Context, by replayer) (measured phase, read int64, err error) {
 	var c *consumer
 	measured, err = s.peer.measure(ctx, by.phase, func() (err error) {
@@ -171,29 +158,24 @@ func (p *peer) mergeAll(ctx context.Context) error {
 	}
 }
 
-// replayFromBucket writes so many MB to one partition, and returns the MB/s of their cold replay.
-func (p *peer) replayFromBucket(ctx context.Context, total float64, figure string, replay timedReplay) (float64, error) {
-	s, err := p.backlog(ctx, 1, 8, total)
-	if err != nil {
-		return 0, err
-	}
-	measured, read, err := replay(s, ctx, replayers[0])
-	if err != nil {
-		return 0, err
-	}
-	s.reportReplay(measured, read, figure, number(measured.rate(read))+" MB/s", target{})
-	p.run.note("bytes read for a byte served", ratio(measured.GetBytes, read*recordBytes), "")
-	return measured.rate(read), nil
-}
-
 // replayOnePartition compares the bucket with Apache Kafka's page cache, from which it reads a second time.
 func replayOnePartition(ctx context.Context, r *run) error {
 	total, by := size(r, 1000.0, 30), replayers[0]
 	r.describe("cold replay of one partition, %s MB", number(total))
 	var own float64
-	err := r.onCpnode(ctx, func(ctx context.Context, p *peer) (err error) {
-		own, err = p.replayFromBucket(ctx, total, "consumer "+by.text, (*stream).coldReplay)
-		return err
+	err := r.onCpnode(ctx, func(ctx context.Context, p *peer) error {
+		s, err := p.backlog(ctx, 1, 8, total)
+		if err != nil {
+			return err
+		}
+		measured, read, err := s.coldReplay(ctx, by)
+		if err != nil {
+			return err
+		}
+		own = measured.rate(read)
+		s.reportReplay(measured, read, "consumer "+by.text, number(own)+" MB/s", target{})
+		r.note("bytes read for a byte served", ratio(measured.GetBytes, read*recordBytes), "")
+		return nil
 	}, noMerging...)
 	if err != nil || r.kafka == "" {
 		return err

@@ -12,8 +12,6 @@ type Report struct {
 	Quick    bool       `json:"quick"`
 	Rows     []Row      `json:"rows"`
 	Settings []Settings `json:"settings,omitempty"`
-
-	speed []speedRow
 }
 
 // Row is one figure of a workload, formatted with its unit.
@@ -34,7 +32,7 @@ type Settings struct {
 }
 
 func (t *table) report() *Report {
-	report := &Report{Quick: t.quick, speed: t.speed}
+	report := &Report{Quick: t.quick}
 	for _, r := range slices.Concat(t.rows, t.memory) {
 		report.Rows = append(report.Rows, Row{r.work, r.figure, r.measured, r.target.text, r.target.missed, r.gets, r.puts})
 	}
@@ -65,7 +63,6 @@ func (r *Report) WriteMarkdown(out io.Writer) error {
 	for _, s := range r.Settings {
 		fmt.Fprintf(&b, "- `%s`: %s.\n", s.Work, strings.Join(s.Changed, "; "))
 	}
-	writeSpeedTable(&b, r.speed)
 	_, err := io.WriteString(out, b.String())
 	return err
 }

@@ -79,6 +79,15 @@ func (p *peer) startRounds(ctx context.Context, load rounds) (*roundsProducer, e
 	return load.start(ctx, roundsEndpoint{zone: zone, bootstrap: p.addrs[0], topic: topic.Topic, valuesFile: valuesFile})
 }
 
+// followerZone returns the zone of a Raft follower, so that all runs have the same route to the leader.
+func (p *peer) followerZone(ctx context.Context) (string, error) {
+	leader, err := p.cluster.Leader(ctx)
+	if err != nil {
+		return "", err
+	}
+	return p.cluster.Others(leader)[0].ID, nil
+}
+
 // installClient downloads and builds a client of roundsScript, unless it is cached.
 func installClient(ctx context.Context, client string) error {
 	if out, err := exec.CommandContext(ctx, roundsScript, client).CombinedOutput(); err != nil {

@@ -7,6 +7,9 @@ import (
 	"github.com/cpnode/cpnode/internal/base/sleep"
 )
 
+// timeNoise is the ratio up to which two timed figures count as equal.
+const timeNoise = 1.15
+
 // cpuTally adds up the turns of one release.
 type cpuTally struct {
 	idle, busy phase

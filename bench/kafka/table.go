@@ -19,8 +19,6 @@ const (
 type table struct {
 	quick        bool
 	rows, memory []row
-	speed        []speedRow
-	charts       []chart
 	works        []string            // that have settings, in order
 	settings     map[string][]string // by work
 }

@@ -32,21 +32,16 @@ func tablesBacklog(ctx context.Context, r *run) error {
 		if err != nil {
 			return err
 		}
-		rate := speedRow{figure: "a backlog of " + number(total) + " MB becomes a table", measured: number(own.rate) + " MB/s"}
-		efficiency := speedRow{figure: "the same, for a second of CPU", measured: number(own.efficiency) + " MB"}
 		if r.kafka == "" {
-			rate.against = "the sink needs `--kafka`"
-			r.compare(rate)
-			r.compare(efficiency)
+			r.report("the sink is not measured", "needs `--kafka`", target{})
 			return nil
 		}
 		sink, err := l.sinkBacklog(ctx, s)
 		if err != nil {
 			return err
 		}
-		const name = "Iceberg's Kafka Connect sink"
-		r.compare(pair{own.rate, sink.rate, " MB/s", name}.shown(rate.figure))
-		r.compare(pair{own.efficiency, sink.efficiency, " MB", name + " with the brokers"}.shown(efficiency.figure))
+		r.note("MB/s against the sink's", ratio(own.rate, sink.rate), " times")
+		r.note("MB for a second of CPU against the sink's", ratio(own.efficiency, sink.efficiency), " times")
 		return nil
 	}, noMerging...)
 }

@@ -30,7 +30,7 @@ func tablesJSON(ctx context.Context, r *run) error {
 		if plain.bytes < avro.bytes/2 {
 			return errors.New("the table of plain JSON lacks values")
 		}
-		r.compare(pair{plain.rate, avro.rate, " MB/s", "the same records in Avro"}.held("a backlog of plain JSON", atLeast, 0.5))
+		r.atLeast("the rate of plain JSON against Avro's", ratio(plain.rate, avro.rate), 0.5, " times")
 		return nil
 	}, noMerging...)
 }

@@ -16,11 +16,6 @@ func (r *run) loadLag() time.Duration {
 	return min(max(r.length(30*time.Second, 6*time.Second)/3, shortest), byDefault)
 }
 
-// withLoadLag names that in a row.
-func (r *run) withLoadLag(figure string) string {
-	return fmt.Sprintf("%s, `table.max.lag.ms=%d`", figure, r.loadLag().Milliseconds())
-}
-
 // tablesMemory runs the same load on two clusters, of which only one has tables.
 func tablesMemory(ctx context.Context, r *run) error {
 	topics := size(r, 100, 10)
@@ -46,11 +41,8 @@ func tablesMemory(ctx context.Context, r *run) error {
 	with := peaks[1]
 	r.note("a broker's peak memory without tables", without, " MiB")
 	r.note("with tables", with, " MiB")
-	row := speedRow{
-		figure:   r.withLoadLag(fmt.Sprintf("a broker's peak memory with %d tables, of which %d get 1 MB/s each", topics, busy)),
-		measured: number(with) + " MiB", against: number(without) + " MiB: without tables", target: atMost(with-without, 384, " MiB more"),
-	}
-	r.compare(row.atRateOf(slowest))
+	r.atMost("more with tables", with-without, 384, " MiB")
+	r.reportRate(slowest.written, slowest.offered)
 	return nil
 }
 
@@ -147,9 +139,8 @@ func tablesProduce(ctx context.Context, r *run) error {
 	if err := flowInto(&with, "table", true); err != nil {
 		return err
 	}
-	p99 := pair{with.produce.quantile(0.99), without.produce.quantile(0.99), " ms", "without a table"}
-	row := p99.held(r.withLoadLag("produce p99 at "+number(rate)+" MB/s beside the conversion"), atMost, 1.2)
-	r.compare(row.atRateOf(with.flow).atRateOf(without.flow))
+	r.atMost("produce p99 beside the conversion", ratio(with.produce.quantile(0.99), without.produce.quantile(0.99)), 1.2, " times")
+	r.reportRate(min(with.written, without.written), rate)
 	return nil
 }
 
@@ -182,14 +173,11 @@ func tablesFiles(ctx context.Context, r *run) error {
 		if err != nil {
 			return err
 		}
-		r.note("snapshots that add rows", float64(snapshots), "")
-		r.note("their data files", float64(files), "")
 		// The load begins and ends inside an interval, so it touches one more than its length.
 		intervals := float64(length/r.loadLag() + 1)
-		perInterval := pair{float64(snapshots), intervals, "", "intervals of that length"}
-		figure := r.withLoadLag(fmt.Sprintf("snapshots in %.0f s of 1 MB/s into %d partitions", length.Seconds(), partitions))
-		r.compare(perInterval.held(figure, atMost, 1).atRateOf(f))
-		r.compare(pair{float64(files), float64(snapshots), "", "snapshots"}.held("the same: data files", atMost, 1))
+		r.atMost(fmt.Sprintf("snapshots that add rows in %.0f s", length.Seconds()), float64(snapshots), intervals, "")
+		r.atMost("their data files", float64(files), float64(snapshots), "")
+		r.reportRate(f.written, f.offered)
 		return nil
 	})
 }

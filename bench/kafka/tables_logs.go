@@ -40,10 +40,7 @@ func tablesLogs(ctx context.Context, r *run) error {
 			return err
 		}
 		efficiency := float64(l.bytes) / mega / plain.cpu.Seconds()
-		r.compare(speedRow{
-			figure: "logs with 900 rare label keys become a table, for a second of CPU", measured: number(efficiency) + " MB",
-			target: atLeast(efficiency, 35, " MB"),
-		})
+		r.atLeast("logs with 900 rare label keys become a table, for a second of CPU", efficiency, 35, " MB")
 		if _, err := l.plane.DropTable(ctx, &ops.DropTableRequest{TableID: t.TableID}); err != nil {
 			return err
 		}
@@ -71,7 +68,7 @@ func tablesPartitions(ctx context.Context, r *run) error {
 		}
 		peak := float64(r.peakMemory) / mebi
 		figure := fmt.Sprintf("a broker's peak memory with %s active partitions of a table", number(partitions))
-		r.compare(speedRow{figure: figure, measured: number(peak) + " MiB", target: atMost(peak, 1024, " MiB")})
+		r.atMost(figure, peak, 1024, " MiB")
 	}
 	return nil
 }
@@ -185,10 +182,7 @@ func (l *logTopic) measureQueries(ctx context.Context, t *ops.DescribeTableRespo
 			return err
 		}
 		share := 100 * ratio(read, all)
-		l.run.compare(speedRow{
-			figure:   "bytes that DuckDB reads for " + q.name + ", as a share of the query without its filter",
-			measured: number(share) + " %", target: atMost(share, q.percent, " %"),
-		})
+		l.run.atMost("bytes that DuckDB reads for "+q.name+", as a share of the query without its filter", share, q.percent, " %")
 	}
 	return nil
 }

@@ -18,8 +18,8 @@ func TestQuickTables(t *testing.T) {
 	var out strings.Builder
 	require.NoError(t, report.WriteMarkdown(&out))
 	require.Regexp(t, `\| cpnode \| [\d.,]+ MB/s \|  \|  \| [1-9]\d* \| [1-9]\d* \|`, out.String(), "the backlog is read from the bucket")
-	require.Contains(t, out.String(), "| the sink needs `--kafka` |  |  |  |", "no target is met without a comparison")
-	require.Regexp(t, `the same: data files \| [1-9]\d* \| [1-9]\d*: snapshots`, out.String())
+	require.Contains(t, out.String(), "| needs `--kafka` |  |  |", "no target is met without a comparison")
+	require.Regexp(t, `their data files \| [1-9]\d* \| ≤ [1-9]\d* \|`, out.String())
 }
 
 func TestAvroOrdersFitTheirSchemaAndCompressInPart(t *testing.T) {

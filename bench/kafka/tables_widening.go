@@ -96,9 +96,7 @@ func (l *lake) measureWidening(ctx context.Context, s *stream, kind string) erro
 	if err != nil {
 		return err
 	}
-	lag := time.Since(began).Seconds()
-	l.run.note("lag for the "+kind+" column", lag, " s")
-	figure := fmt.Sprintf("lag while a %s column of a table of %s MB widens", kind, number(float64(t.Totals.Bytes)/mega))
-	l.run.compare(speedRow{figure: figure, measured: number(lag) + " s"})
+	figure := fmt.Sprintf("lag for the %s column, with %s MB of data files", kind, number(float64(t.Totals.Bytes)/mega))
+	l.run.note(figure, time.Since(began).Seconds(), " s")
 	return nil
 }

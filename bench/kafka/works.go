@@ -29,12 +29,12 @@ type Works struct{ list []work }
 func CheckoutWorks() *Works {
 	return &Works{append([]work{
 		{name: "java", measure: javaProducer, limit: 8 * time.Minute},
+		{name: "java-defaults", measure: javaDefaults, limit: 6 * time.Minute, extra: true, needsKafka: true},
 		{name: "tail-fast", measure: tailFast, limit: 2 * time.Minute},
 		{name: "scale-reads", measure: scaleReads, limit: 4 * time.Minute},
 		{name: "scale-out", measure: scaleOut, limit: 3 * time.Minute},
 		{name: "rollout", measure: rollout, limit: 3 * time.Minute},
 		{name: "bill", measure: monthlyBill, limit: 15 * time.Minute},
-		{name: "log-cpu", measure: logCPU, limit: 4 * time.Minute},
 		{name: "reclaim", measure: reclaim, limit: 4 * time.Minute},
 
 		{name: "migrate-copy", measure: fromKafka(firstCopy), limit: 8 * time.Minute, extra: true},
@@ -64,27 +64,6 @@ func CheckoutWorks() *Works {
 		{name: "mirror-wide", measure: mirrorWide, limit: 14 * time.Minute, extra: true, set: mirrorSet},
 		{name: "mirror-first", measure: mirrorFirst, limit: 10 * time.Minute, extra: true, set: mirrorSet},
 		{name: "mirror-requests", measure: mirrorRequests, limit: 8 * time.Minute, extra: true, set: mirrorSet},
-
-		{name: "speed-memory", measure: speedMemory, limit: 3 * time.Minute, extra: true, set: speedSet},
-		{name: "speed-cpu", measure: speedCPU, limit: 5 * time.Minute, extra: true, set: speedSet, needsKafka: true},
-		{name: "speed-replay", measure: speedReplay, limit: 4 * time.Minute, extra: true, set: speedSet},
-		{name: "speed-delivery", measure: speedDelivery, limit: 3 * time.Minute, extra: true, set: speedSet},
-		{name: "speed-round-trips", measure: speedRoundTrips, limit: 4 * time.Minute, extra: true, set: speedSet},
-		{name: "speed-defaults", measure: speedDefaults, limit: 6 * time.Minute, extra: true, set: speedSet, needsKafka: true},
-		{name: "speed-lifted", measure: speedLifted, limit: 5 * time.Minute, extra: true, set: speedSet, needsKafka: true},
-		{name: "speed-produce", measure: speedProduce, limit: 3 * time.Minute, extra: true, set: speedSet},
-		{name: "speed-copy", measure: fromKafka(speedCopy), limit: 6 * time.Minute, extra: true, set: speedSet, needsKafka: true},
-		{name: "speed-etcd", measure: speedEtcd, limit: 10 * time.Minute, extra: true, set: speedSet},
-
-		{name: "versus-latency", measure: versusLatency, limit: 8 * time.Minute, extra: true, set: versusSet, needsKafka: true},
-		{name: "versus-disk", measure: versusDisk, limit: 6 * time.Minute, extra: true, set: versusSet},
-		{name: "versus-rows", measure: versusRows, limit: 6 * time.Minute, extra: true, set: versusSet},
-		{name: "versus-commits", measure: versusCommits, limit: 6 * time.Minute, extra: true, set: versusSet},
-		{name: "versus-log", measure: versusLog, limit: 8 * time.Minute, extra: true, set: versusSet, needsKafka: true},
-		{name: "versus-large", measure: versusLarge, limit: 10 * time.Minute, extra: true, set: versusSet, needsKafka: true},
-		{name: "versus-spread", measure: versusSpread, limit: 30 * time.Minute, extra: true, set: versusSet, needsKafka: true},
-		{name: "versus-small", measure: versusSmall, limit: 6 * time.Minute, extra: true, set: versusSet},
-		{name: "versus-bill", measure: versusBill, limit: 8 * time.Minute, extra: true, set: versusSet, needsKafka: true},
 
 		{name: "tables-backlog", measure: tablesBacklog, limit: 15 * time.Minute, extra: true, set: tablesSet},
 		{name: "tables-json", measure: tablesJSON, limit: 8 * time.Minute, extra: true, set: tablesSet},

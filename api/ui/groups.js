@@ -210,7 +210,8 @@ export function groupView(query) {
     ];
   };
   const draw = () => [
-    heading(name(id), false, [
+    // Edit needs the config. All buttons wait for that response, so that none moves under the pointer.
+    heading(name(id), false, (configs.value || configs.error) && [
       may('alter-group', permitted) && configs.value && actionButton('alter', 'Edit'),
       may('reset-group', permitted) && actionButton('reset', 'Reset offsets'),
       may('delete-group', permitted) && actionButton('delete', 'Delete'),

@@ -65,7 +65,6 @@ await tell({
       cpnode(`group alter ${group} --config share.delivery.count.limit=3`);
       await open(`group?id=${group}`);
       await sees('.empty', 'Group not found');
-      await sees('tr', 'share.delivery.count.limit'); // the button Edit appears with the config, and moves the other buttons
       await press('Reset offsets');
       await fill('Topic', 'jobs');
       await dialog.getByLabel('Type of the new group').selectOption(choice);

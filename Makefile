@@ -271,6 +271,9 @@ bench: ## Run the Go benchmarks of PACKAGES.
 bench-kafka: ## Measure three brokers on a bucket as slow as S3. It takes BENCH="--kafka test/e2e/kafka/peer --only tail".
 	go run ./bench $(BENCH)
 
+benchmarks: ## Measure every figure of BENCHMARKS.md on this commit, and write its tables. It takes about an hour.
+	go run ./bench/publish
+
 ##@ Releases (docs/releasing.md)
 
 release: ## Build binaries, SBOMs, notices, packages, images, the chart and the manifests in dist/.

@@ -22,7 +22,7 @@ import (
 func (r *run) onKafka(ctx context.Context, m measure, env ...string) (err error) {
 	p := r.warmKafka
 	if r.warmKafka = nil; p == nil {
-		if p, err = r.newPeer("Apache Kafka"); err != nil {
+		if p, err = r.newPeer(kafkaName); err != nil {
 			return err
 		}
 		err = p.startKafka(ctx, len(zones), env)

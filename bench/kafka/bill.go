@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/cpnode/cpnode/api/cost"
+	"github.com/cpnode/cpnode/bench/internal/page"
 	"github.com/cpnode/cpnode/internal/base/sleep"
 	"github.com/cpnode/cpnode/server/localcluster"
 )
@@ -81,12 +82,17 @@ func (c billCounts) billAt(rate float64) (b bill) {
 	return b
 }
 
+var plainBillLoad = billLoad{partitions: 100}
+
 func monthlyBill(ctx context.Context, r *run) error {
-	loads := []billLoad{{partitions: 100}, {partitions: 100, lz4: true}, {partitions: 3}, {partitions: 3, lz4: true}}
+	loads := []billLoad{plainBillLoad, {partitions: 100, lz4: true}, {partitions: 3}, {partitions: 3, lz4: true}}
 	loads = size(r, loads, loads[:1])
 	own, theirs, err := r.countBills(ctx, loads)
 	if err == nil && r.kafka != "" {
 		r.compareBills(loads, own, theirs)
+		for _, load := range loads {
+			r.publishBills(load, own[load], theirs[load])
+		}
 	}
 	return err
 }
@@ -155,6 +161,21 @@ func (r *run) compareBills(loads []billLoad, own, theirs map[billLoad]billCounts
 			r.atLeast(load.String()+", throughput", min(a.rate(a.written), billRate)/min(b.rate(b.written), billRate), sustainedShare, " times")
 		}
 	}
+}
+
+// publishBills records both bills of a load. The bill by client already has cpnode's figure for the plain load, so only Apache Kafka's
+// figure is added there.
+func (r *run) publishBills(load billLoad, own, kafka billCounts) {
+	row := load.String()
+	rate := billRate
+	if load == plainBillLoad {
+		r.publishBill("Java, 3, on "+kafkaName, kafka.billAt(billRate))
+		rate *= 10
+		row += ", calculated for " + number(rate) + " MB/s"
+	}
+	r.publish(page.BillByLoad, row, "in the Raft log", fmt.Sprintf("%.0f %%", own.logShare()))
+	r.publish(page.BillByLoad, row, cpnodeName, formatDollars(own.billAt(rate).total()))
+	r.publish(page.BillByLoad, row, kafkaName, formatDollars(kafka.billAt(rate).total()))
 }
 
 // countBill runs a load, and counts once it is steady.

@@ -42,7 +42,7 @@ func (r *run) onCpnode(ctx context.Context, m measure, flags ...string) error {
 
 // onNodes is onCpnode with nodes that adjust changes before they start.
 func (r *run) onNodes(ctx context.Context, adjust func(*peer), m measure, flags ...string) error {
-	p, err := r.newPeer("cpnode")
+	p, err := r.newPeer(cpnodeName)
 	if err != nil {
 		return err
 	}

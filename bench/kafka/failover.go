@@ -40,6 +40,7 @@ const (
 // failoverScenario is a series of trials on one cluster.
 type failoverScenario struct {
 	name, title string
+	heading     string // of its column in BENCHMARKS.md
 	fault       fault
 	victims     []victimRole // of the trials, in turn
 	trials      int
@@ -52,16 +53,24 @@ type failoverScenario struct {
 func crashScenarios() []failoverScenario {
 	nodes := []victimRole{followerVictim, leaderVictim}
 	return []failoverScenario{
-		{name: "follower", title: "a follower is killed", victims: []victimRole{followerVictim}, trials: 10},
-		{name: "leader", title: "the Raft leader is killed", victims: []victimRole{leaderVictim}, trials: 10},
-		{name: "stateless", title: "a stateless broker is killed", victims: []victimRole{statelessVictim}, trials: 10},
+		{name: "follower", heading: "follower", title: "a follower is killed", victims: []victimRole{followerVictim}, trials: 10},
+		{name: "leader", heading: "Raft leader", title: "the Raft leader is killed", victims: []victimRole{leaderVictim}, trials: 10},
+		{
+			name: "stateless", heading: "stateless broker", title: "a stateless broker is killed",
+			victims: []victimRole{statelessVictim}, trials: 10,
+		},
 		{name: "tls", title: "a node is killed, with TLS and authentication", victims: nodes, trials: 4, secure: true},
-		{name: "bucket", title: "a node is killed, with 10 MB/s through the bucket", victims: nodes, trials: 4, bulk: true},
+		{
+			name: "bucket", heading: "a node under 10 MB/s", title: "a node is killed, with 10 MB/s through the bucket",
+			victims: nodes, trials: 4, bulk: true,
+		},
 	}
 }
 
 func kafkaScenario() failoverScenario {
-	return failoverScenario{name: "kafka", title: "a broker of Apache Kafka is killed", victims: []victimRole{kafkaVictim}, trials: 10}
+	return failoverScenario{
+		name: "kafka", heading: kafkaName, title: "a broker of Apache Kafka is killed", victims: []victimRole{kafkaVictim}, trials: 10,
+	}
 }
 
 // timeoutScenarios measure what the recommended timeouts gain, and that they are safe on a slow bucket.
@@ -72,11 +81,11 @@ func timeoutScenarios() []failoverScenario {
 	nodes := []victimRole{followerVictim, leaderVictim}
 	return []failoverScenario{
 		{
-			name: "silent", title: "a node is frozen; default timeouts",
+			name: "silent", heading: "default timeouts", title: "a node is frozen; default timeouts",
 			fault: faultFreeze, victims: nodes, trials: 4, secure: true,
 		},
 		{
-			name: "silent-tuned", title: "a node is frozen; recommended timeouts",
+			name: "silent-tuned", heading: "recommended timeouts", title: "a node is frozen; recommended timeouts",
 			fault: faultFreeze, victims: nodes, trials: 4, secure: true, tuned: true,
 		},
 		{
@@ -158,6 +167,7 @@ func (s failoverScenario) measure(ctx context.Context, r *run) (results failover
 			results = append(results, result)
 		}
 		results.report(r, s)
+		results.publish(r, s)
 		return nil
 	})
 	return results, err

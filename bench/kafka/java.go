@@ -42,6 +42,10 @@ func javaProducer(ctx context.Context, r *run) error {
 	}
 	r.atLeast("MB/s against Apache Kafka's", own.rate/theirs.rate, 2, " times")
 	r.note("MB for a second of CPU against Apache Kafka's", own.efficiency/theirs.efficiency, " times")
+
+	const row = "one Java producer with batches of 1 MiB"
+	r.publishThroughput(row, cpnodeName, own.rate, own.efficiency)
+	r.publishThroughput(row, kafkaName, theirs.rate, theirs.efficiency)
 	return nil
 }
 
@@ -55,6 +59,10 @@ func javaDefaults(ctx context.Context, r *run) error {
 	own, kafka := ownCounts[load], kafkaCounts[load]
 	r.describe("Java with its defaults, %s", load)
 	r.atLeast("MB/s against Apache Kafka's", ratio(own.rate(own.written), kafka.rate(kafka.written)), 1, " times")
+
+	const row = "four Java producers with default settings"
+	r.publishThroughput(row, cpnodeName, own.rate(own.written), own.efficiency(own.written))
+	r.publishThroughput(row, kafkaName, kafka.rate(kafka.written), kafka.efficiency(kafka.written))
 	return nil
 }
 

@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/cpnode/cpnode/bench/internal/procstat"
 	"github.com/cpnode/cpnode/bench/largecluster"
 	"github.com/cpnode/cpnode/internal/net/loopback"
 	"github.com/cpnode/cpnode/server/localcluster"
@@ -29,8 +30,9 @@ type sizedNode struct {
 
 // releaseCosts is what large-cluster has measured with one binary. Each pair is for the small and the large cluster.
 type releaseCosts struct {
-	idle   [2]largecluster.Idle
-	probes map[string]*probeCost
+	idle       [2]largecluster.Idle
+	idleMemory [2]int64 // anonymous bytes
+	probes     map[string]*probeCost
 	// The size of the response to a DescribeConfigs of all topics, and the memory that the node has added for it, in bytes.
 	configBytes, configMemory int64
 }
@@ -55,7 +57,7 @@ func largeCluster(ctx context.Context, r *run) error {
 	r.setting("access control and the schema registry are on")
 	for _, n := range nodes {
 		var err error
-		if n.peer, err = r.newPeer("cpnode"); err != nil {
+		if n.peer, err = r.newPeer(cpnodeName); err != nil {
 			return err
 		}
 		defer n.peer.close()
@@ -80,6 +82,7 @@ func largeCluster(ctx context.Context, r *run) error {
 	if err != nil {
 		return err
 	}
+	ours.publish(r, probes)
 	return r.reportLargeCluster(probes, ours, baseline)
 }
 
@@ -149,7 +152,9 @@ func (r *run) measureRelease(ctx context.Context, nodes [2]*sizedNode, binary st
 			}
 			// The default length includes a scan of the state for the charts, and the first check of all tables after a start.
 			costs.idle[i], err = n.cluster.MeasureIdle(ctx, r.length(30*time.Second, time.Second))
-			return err
+			used, usageErr := procstat.Of(n.cluster.PID)
+			costs.idleMemory[i] = used.Own
+			return errors.Join(err, usageErr)
 		})
 	}
 	if err := idling.Wait(); err != nil {

@@ -3,7 +3,9 @@ package kafka
 import (
 	"errors"
 	"fmt"
+	"strings"
 
+	"github.com/cpnode/cpnode/bench/internal/page"
 	"github.com/cpnode/cpnode/bench/largecluster"
 )
 
@@ -77,4 +79,18 @@ func (c *releaseCosts) highestGrowth() (probe string, highest float64) {
 		}
 	}
 	return probe, highest
+}
+
+func (c *releaseCosts) publish(r *run, probes []largecluster.Probe) {
+	for i, column := range []string{"a tenth of the size", "the large cluster"} {
+		r.publish(page.LargeCluster, "CPU without clients, just after the start", column, formatCores(c.idle[i].Mean))
+		r.publish(page.LargeCluster, "memory without clients", column, formatMemory(c.idleMemory[i]))
+		for _, p := range probes {
+			row, isKafka := strings.CutPrefix(p.Name, "Kafka ")
+			if !isKafka {
+				row = "`" + row + "`"
+			}
+			r.publish(page.LargeCluster, row, column, c.probes[p.Name].samples[i].formatQuantile(0.5))
+		}
+	}
 }

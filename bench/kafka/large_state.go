@@ -28,7 +28,7 @@ func largeState(ctx context.Context, r *run) error {
 	terabytes := size(r, 60.0, 0.06)
 	r.describe("one node with the metadata of %s TB", number(terabytes))
 	r.setting("rows of 4 MiB in objects of 32 MiB; the state file is in the page cache")
-	p, err := r.newPeer("cpnode")
+	p, err := r.newPeer(cpnodeName)
 	if err != nil {
 		return err
 	}

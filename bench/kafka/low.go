@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
+
+	"github.com/cpnode/cpnode/bench/internal/page"
 )
 
 // countedFlow is a flow with the brokers' counters.
@@ -54,7 +56,7 @@ func lowLatency(ctx context.Context, r *run) error {
 	}
 	return r.onCpnode(ctx, func(ctx context.Context, p *peer) error {
 		warmUp := size(r, 5*time.Second, time.Second)
-		f, err := p.lowFlow(ctx, "through the log", viaLog, warmUp)
+		f, err := p.lowFlow(ctx, "through the Raft log", viaLog, warmUp)
 		if err != nil {
 			return err
 		}
@@ -68,11 +70,9 @@ func lowLatency(ctx context.Context, r *run) error {
 	})
 }
 
-func (p *peer) lowFlow(
-	ctx context.Context, name string, route route, warmUp time.Duration, with ...clientSetting,
-) (f countedFlow, _ error) {
+func (p *peer) lowFlow(ctx context.Context, name string, route route, warmUp time.Duration) (f countedFlow, _ error) {
 	r := p.run
-	l, err := p.live(ctx, streamConfig{partitions: 10, route: route, producers: zones, settings: with})
+	l, err := p.live(ctx, streamConfig{partitions: 10, route: route, producers: zones})
 	if err != nil {
 		return f, err
 	}
@@ -87,6 +87,9 @@ func (p *peer) lowFlow(
 	r.noteLatency(name+", produce", f.produce)
 	r.reportRate(f.written, f.offered)
 	r.note(name+", brokers' CPU", f.cpuPercent(), " % of a core")
+	r.publish(page.WritePaths, "produce p50", name, f.produce.formatQuantile(0.5)+shortfall(f.written, f.offered))
+	r.publish(page.WritePaths, "produce p99", name, f.produce.formatQuantile(0.99))
+	r.publish(page.WritePaths, "CPU of three brokers", name, formatCores(f.cpuPercent()/100))
 	return f, l.verify(ctx, "b", l.partitions)
 }
 

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/cpnode/cpnode/api/cost"
+	"github.com/cpnode/cpnode/bench/internal/page"
 )
 
 // The targets of the matrix.
@@ -88,4 +89,19 @@ func (m matrixResult) report(r *run) {
 	r.note("idle time of the machine", m.idlePercent, " %")
 	r.atMost("bytes of clients that cross zones", 100*ratio(c.clientsAcross, c.clients), 1, " %")
 	r.report("a month "+atFullRate, m.fullBill().String(), m.costTarget())
+}
+
+func (m matrixResult) publish(r *run) {
+	c := m.steady
+	row := fmt.Sprint(libraryTitle(m.row.client.name), ", ", m.row.producers)
+	if running := m.row.runningProducers(); running < m.row.producers {
+		row += fmt.Sprintf(" (%d)", running)
+	}
+	if m.row.hasKeys {
+		row += " with keys"
+	}
+	r.publish(page.BillByClient, row, "in the Raft log", fmt.Sprintf("%.0f %%", c.logShare()))
+	r.publish(page.BillByClient, row, "p50", m.produce.formatQuantile(0.5)+shortfall(c.rate(c.written), m.row.offeredRate()))
+	r.publish(page.BillByClient, row, "batches a second", number(m.fullBatchRate()))
+	r.publishBill(row, m.fullBill())
 }

@@ -179,6 +179,7 @@ func (m *matrixRun) countAndReport(ctx context.Context) error {
 		return errors.New("the brokers have stored nothing")
 	}
 	result.report(m.run)
+	result.publish(m.run)
 
 	estimate, err := m.estimateCost(ctx)
 	if err != nil {

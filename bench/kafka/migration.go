@@ -21,7 +21,7 @@ func fromKafka(m func(ctx context.Context, r *run, source *peer) error) func(con
 		if r.kafka == "" {
 			return errors.New("it needs --kafka")
 		}
-		source, err := r.newPeer("Apache Kafka")
+		source, err := r.newPeer(kafkaName)
 		if err != nil {
 			return err
 		}

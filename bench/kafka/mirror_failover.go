@@ -42,6 +42,7 @@ func (f *farRegion) failOver(ctx context.Context, s *stream, mirror *localcluste
 	}
 	f.run.note("records that a failover to the copy returns", float64(s.sent-missing), "")
 	f.run.atMost("acknowledged records that the failover does not return", float64(missing), 0, "")
+	f.publish("records that are missing after a failover to the copy", number(missing)+" of "+number(s.sent))
 	return nil
 }
 

@@ -12,6 +12,7 @@ import (
 
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/api/cost"
+	"github.com/cpnode/cpnode/bench/internal/page"
 	"github.com/cpnode/cpnode/bench/internal/procstat"
 	"github.com/cpnode/cpnode/internal/base/sleep"
 	"github.com/cpnode/cpnode/ops"
@@ -113,12 +114,16 @@ func (f *farRegion) measureLive(
 		return err
 	}
 	r := f.run
-	r.reportRate(megabytes(sent)/(warmUp+length).Seconds(), rate)
+	written := megabytes(sent) / (warmUp + length).Seconds()
+	r.reportRate(written, rate)
 	r.note("lag of the copy, p50", samples.lags.quantile(0.5)/1000, " s")
 	r.atMost("its highest lag", samples.lags.quantile(1)/1000, maxLag.Seconds(), " s")
 	r.noteLoad()
 	r.atMost("peak anonymous memory of the mirror", float64(peak)/mebi, mirrorMemory, " MiB")
 	f.reportTransfer(samples, warmUp, warmUp+length)
+	lags := fmt.Sprintf("%.1f; %.1f s", samples.lags.quantile(0.5)/1000, samples.lags.quantile(1)/1000)
+	f.publish("lag of the copy: median; highest", lags+shortfall(written, rate))
+	f.publish("peak memory", formatMemory(peak))
 	return nil
 }
 
@@ -193,6 +198,15 @@ func (f *farRegion) dropReplaced(ctx context.Context, plane *api.Client) error {
 	return errors.Join(f.target.Delete(ctx, keys)...)
 }
 
+// publish records a figure in the column of this mirror's mode.
+func (f *farRegion) publish(row, text string) {
+	column := "default"
+	if slices.Contains(f.args, rebuildFlag) {
+		column = "`" + rebuildFlag + "`"
+	}
+	f.run.publish(page.Mirror, row, column, text)
+}
+
 // reportCrossed reports a ratio of the bytes that crossed regions. The target applies only to a mirror that rebuilds.
 func (f *farRegion) reportCrossed(figure string, factor float64) {
 	if slices.Contains(f.args, rebuildFlag) {
@@ -211,6 +225,8 @@ func (f *farRegion) reportTransfer(s mirrorSamples, from, to time.Duration) {
 	r.note("its CPU for a MB that it copies", 1000*ratio(perSecond(s.cpu), perSecond(s.copied)/mega), " ms")
 	r.note("bytes put into the copy for a byte produced", ratio(perSecond(s.copied), perSecond(s.produced)), "")
 	f.reportCrossed("bytes across regions for a byte produced", factor)
+	f.publish("bytes across regions per byte produced", number(factor))
+	f.publish("CPU", formatCores(perSecond(s.cpu)))
 	transfer := factor * billRate * mega * month.Seconds() / cost.Gigabyte * regionPrice
 	r.report("a month of transfer between regions at 10 MB/s", "$"+number(transfer), target{})
 	requests := cost.ListPrices().OfRequests(perSecond(s.puts), perSecond(s.reads))

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/cpnode/cpnode/bench/internal/page"
 )
 
 // replayLimit ends a replay, which then counts by what it has read.
@@ -192,6 +194,10 @@ func replayOnePartition(ctx context.Context, r *run) error {
 		measured, read, err := s.timeReplay(ctx, by)
 		r.note(p.name+", from its page cache", measured.rate(read), " MB/s")
 		r.note("against Apache Kafka", ratio(own, measured.rate(read)), " times")
+
+		const row = "one consumer replays a partition"
+		r.publish(page.Throughput, row, cpnodeName, number(own)+" MB/s")
+		r.publish(page.Throughput, row, kafkaName, number(measured.rate(read))+" MB/s")
 		return err
 	})
 }

@@ -5,6 +5,8 @@ import (
 	"io"
 	"slices"
 	"strings"
+
+	"github.com/cpnode/cpnode/bench/internal/page"
 )
 
 // Report is the result of a run.
@@ -12,6 +14,8 @@ type Report struct {
 	Quick    bool       `json:"quick"`
 	Rows     []Row      `json:"rows"`
 	Settings []Settings `json:"settings,omitempty"`
+	// Cells are the figures that BENCHMARKS.md shows.
+	Cells []page.Cell `json:"-"`
 }
 
 // Row is one figure of a workload, formatted with its unit.
@@ -32,7 +36,7 @@ type Settings struct {
 }
 
 func (t *table) report() *Report {
-	report := &Report{Quick: t.quick}
+	report := &Report{Quick: t.quick, Cells: t.cells}
 	for _, r := range slices.Concat(t.rows, t.memory) {
 		report.Rows = append(report.Rows, Row{r.work, r.figure, r.measured, r.target.text, r.target.missed, r.gets, r.puts})
 	}

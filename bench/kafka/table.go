@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/dustin/go-humanize"
+
+	"github.com/cpnode/cpnode/bench/internal/page"
 )
 
 const (
@@ -19,6 +21,7 @@ const (
 type table struct {
 	quick        bool
 	rows, memory []row
+	cells        []page.Cell
 	works        []string            // that have settings, in order
 	settings     map[string][]string // by work
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/cpnode/cpnode/bench/internal/page"
 	"github.com/cpnode/cpnode/ops"
 )
 
@@ -17,6 +18,12 @@ type conversion struct {
 	rate       float64 // MB/s
 	efficiency float64 // MB for a second of CPU
 	bytes      int64   // of the data files
+}
+
+func (c conversion) publish(r *run, system string) {
+	const row = "conversion of a backlog in Avro"
+	r.publish(page.Tables, row, system, number(c.rate)+" MB/s")
+	r.publish(page.Tables, row+", per core", system, number(c.efficiency)+" MB/s")
 }
 
 // tablesBacklog has cpnode and then Iceberg's sink convert the same topic, each from the bucket with empty caches.
@@ -42,6 +49,8 @@ func tablesBacklog(ctx context.Context, r *run) error {
 		}
 		r.note("MB/s against the sink's", ratio(own.rate, sink.rate), " times")
 		r.note("MB for a second of CPU against the sink's", ratio(own.efficiency, sink.efficiency), " times")
+		own.publish(r, cpnodeName)
+		sink.publish(r, "Iceberg's Kafka Connect sink")
 		return nil
 	}, noMerging...)
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"github.com/cpnode/cpnode/bench/internal/page"
 	"github.com/cpnode/cpnode/registry/format"
 )
 
@@ -31,6 +32,7 @@ func tablesJSON(ctx context.Context, r *run) error {
 			return errors.New("the table of plain JSON lacks values")
 		}
 		r.atLeast("the rate of plain JSON against Avro's", ratio(plain.rate, avro.rate), 0.5, " times")
+		r.publish(page.Tables, "CPU for the same records in plain JSON", cpnodeName, number(avro.efficiency/plain.efficiency)+" times as much")
 		return nil
 	}, noMerging...)
 }

@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"sync"
 	"time"
+
+	"github.com/cpnode/cpnode/bench/internal/page"
 )
 
 // loadLag is table.max.lag.ms, and is short enough for a phase to have several commits. `--for 15m` gives it its default.
@@ -43,6 +45,8 @@ func tablesMemory(ctx context.Context, r *run) error {
 	r.note("with tables", with, " MiB")
 	r.atMost("more with tables", with-without, 384, " MiB")
 	r.reportRate(slowest.written, slowest.offered)
+	row := fmt.Sprintf("a broker's peak memory with %d tables; without tables", topics)
+	r.publish(page.Tables, row, cpnodeName, number(with)+"; "+number(without)+" MiB"+shortfall(slowest.written, slowest.offered))
 	return nil
 }
 

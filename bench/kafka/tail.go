@@ -3,9 +3,12 @@ package kafka
 import (
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"golang.org/x/sync/errgroup"
+
+	"github.com/cpnode/cpnode/bench/internal/page"
 )
 
 func tail(ctx context.Context, r *run) error {
@@ -41,6 +44,11 @@ func tailInAnotherZone(ctx context.Context, r *run, partitions, producers int, r
 		r.reportArrivals(f.flow)
 		reportLatency(f.flow)
 		r.note("brokers' CPU", f.cpuPercent(), " % of a core")
+
+		row := fmt.Sprintf("%s MB/s into %s partitions", number(rate), number(partitions))
+		r.publish(page.Delivery, row, "delivery p50", f.delivery.formatQuantile(0.5)+shortfall(f.written, f.offered))
+		r.publish(page.Delivery, row, "delivery p99", number(f.deliveryP99())+" ms")
+		r.publish(page.Delivery, row, "CPU of three brokers", formatCores(f.cpuPercent()/100))
 		return nil
 	})
 }

@@ -1,0 +1,54 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/cpnode/cpnode/bench/internal/page"
+	"github.com/cpnode/cpnode/bench/largecluster"
+)
+
+func TestPublishedWorkloadsAndProbesExist(t *testing.T) {
+	for _, options := range workloads() {
+		require.NoError(t, setup{}.complete(options).Validate())
+	}
+	var probes []string
+	for _, probe := range largecluster.Probes() {
+		probes = append(probes, probe.Name)
+	}
+	require.Subset(t, probes, publishedProbes)
+}
+
+func TestASecondRunRepeatsOnlyTheFailedSteps(t *testing.T) {
+	var ran []string
+	failure := errors.New("the peer has not started")
+	stepOf := func(name string, err error) step {
+		return step{name, func(context.Context) ([]page.Cell, error) {
+			ran = append(ran, name)
+			return []page.Cell{describeRun(name, "measured")}, err
+		}}
+	}
+	saved := checkpoint(filepath.Join(t.TempDir(), "bin", "results.json"))
+
+	_, _, err := saved.runSteps(t.Context(), []step{stepOf("a", nil), stepOf("b", failure), stepOf("c", nil)})
+	require.ErrorIs(t, err, failure)
+	cells, _, err := saved.runSteps(t.Context(), []step{stepOf("a", nil), stepOf("b", nil), stepOf("c", nil)})
+	require.NoError(t, err)
+	require.Equal(t, []string{"a", "b", "c", "b"}, ran)
+	require.Equal(t, []page.Cell{describeRun("a", "measured"), describeRun("b", "measured"), describeRun("c", "measured")}, cells)
+}
+
+func TestAnInterruptedStepIsNotSaved(t *testing.T) {
+	ctx, interrupt := context.WithCancel(t.Context())
+	saved := checkpoint(filepath.Join(t.TempDir(), "results.json"))
+	_, _, err := saved.runSteps(ctx, []step{{"a", func(context.Context) ([]page.Cell, error) {
+		interrupt()
+		return []page.Cell{describeRun("a", "incomplete")}, nil
+	}}})
+	require.ErrorIs(t, err, context.Canceled)
+	require.NoFileExists(t, string(saved))
+}

@@ -94,7 +94,7 @@ func measureBill(t *testing.T, topics []retainedTopic, maxDeadAge time.Duration)
 	return bill
 }
 
-// TestTheDefaultErasureBoundAddsLittleToTheBill prints the figures of BENCHMARKS.md.
+// TestTheDefaultErasureBoundAddsLittleToTheBill prints the figures behind the section on erasure in docs/cleanup.md.
 func TestTheDefaultErasureBoundAddsLittleToTheBill(t *testing.T) {
 	if testing.Short() {
 		t.Skip("-short: copies about a gigabyte")

@@ -103,7 +103,7 @@ func (r *run) countBills(ctx context.Context, loads []billLoad) (own, theirs map
 		"group in each zone; JSON records; Apache Kafka's consumers set `client.rack`")
 	own, theirs = map[billLoad]billCounts{}, map[billLoad]billCounts{}
 	for _, load := range loads {
-		err := r.onBilledNodes(ctx, func(*peer) {}, func(ctx context.Context, p *peer) (err error) {
+		err := r.onBilledNodes(ctx, func(ctx context.Context, p *peer) (err error) {
 			own[load], err = p.countBill(ctx, load)
 			return err
 		})
@@ -130,12 +130,8 @@ func (r *run) countBills(ctx context.Context, loads []billLoad) (own, theirs map
 }
 
 // onBilledNodes is onNodes with what countBill needs: a subnet for each zone, and merging under way.
-func (r *run) onBilledNodes(ctx context.Context, adjust func(*peer), m measure) error {
-	prepare := func(p *peer) {
-		inSubnets(p)
-		adjust(p)
-	}
-	return r.onNodes(ctx, prepare, func(ctx context.Context, p *peer) error {
+func (r *run) onBilledNodes(ctx context.Context, m measure) error {
+	return r.onNodes(ctx, inSubnets, func(ctx context.Context, p *peer) error {
 		for _, zone := range zones {
 			if err := p.proxy(ctx, zone); err != nil {
 				return err

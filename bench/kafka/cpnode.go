@@ -183,7 +183,6 @@ func (p *peer) watchNodes() {
 	p.pids, p.stopWatch = pids, func() {
 		cancel()
 		watcher.Wait()
-		p.peakMemory = max(p.peakMemory, peak)
 		if !p.baseline {
 			p.run.peakMemory = max(p.run.peakMemory, peak)
 		}

@@ -112,16 +112,11 @@ func (p *peer) producerPerformance(ctx context.Context, phase string, total floa
 	if transaction > 0 {
 		route = byDefault
 	}
-	topic, err := p.createTopic(ctx, javaPartitions, route)
+	created, err := p.createTopic(ctx, javaPartitions, route)
 	if err != nil {
 		return result, err
 	}
-	return p.performanceInto(ctx, phase, topic.Topic, records, properties, transaction)
-}
-
-// performanceInto is producerPerformance with a topic that exists, and is empty.
-func (p *peer) performanceInto(ctx context.Context, phase, topic string, records int64, properties []string,
-	transaction time.Duration) (result javaResult, _ error) {
+	topic := created.Topic
 	args, err := p.javaArguments(topic, records, properties)
 	if err != nil {
 		return result, err

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"os"
 	"path/filepath"
 	"slices"
@@ -31,9 +30,7 @@ type peer struct {
 	addrs                            []string
 	pids                             []int
 	topics, partitions, brokersAdded int // created so far
-	// dial, if set, connects the clients of a zone.
-	dial func(ctx context.Context, zone, addr string) (net.Conn, error)
-	// bootstrap, if set, replaces addrs as the bootstrap address of new clients. It cannot be combined with dial.
+	// bootstrap, if set, replaces addrs as the bootstrap address of new clients.
 	bootstrap *bootstrap
 	// transport has options that every client needs, such as TLS.
 	transport []kgo.Opt
@@ -45,7 +42,6 @@ type peer struct {
 	brokers    []*localcluster.Node // without disks
 	pprofAddrs []string             // of processes
 	stopWatch  func()
-	peakMemory int64 // of one process, in bytes; stopWatch sets it
 	// adjustBroker, if set, changes each stateless broker before it starts.
 	adjustBroker func(b *localcluster.Node, zone string)
 
@@ -100,10 +96,6 @@ func (p *peer) client(zone string, options ...kgo.Opt) (*kgo.Client, error) {
 // newClient is client for a caller that closes the client itself. It may be called concurrently.
 func (p *peer) newClient(zone string, options ...kgo.Opt) (*kgo.Client, error) {
 	options = slices.Concat(options, p.transport)
-	if p.dial != nil {
-		dial := func(ctx context.Context, _, addr string) (net.Conn, error) { return p.dial(ctx, zone, addr) }
-		options = append(options, kgo.Dialer(dial))
-	}
 	seeds := p.addrs
 	if p.bootstrap != nil {
 		seeds = []string{bootstrapAddr}

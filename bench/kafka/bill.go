@@ -164,14 +164,16 @@ func (r *run) compareBills(loads []billLoad, own, theirs map[billLoad]billCounts
 func (r *run) publishBills(load billLoad, own, kafka billCounts) {
 	row := load.String()
 	rate := billRate
+	ownShortfall := shortfall(own.rate(own.written), billRate)
+	kafkaShortfall := shortfall(kafka.rate(kafka.written), billRate)
 	if load == plainBillLoad {
-		r.publishBill("Java, 3, on "+kafkaName, kafka.billAt(billRate))
+		r.publishBill("Java, 3, on "+kafkaName+kafkaShortfall, kafka.billAt(billRate))
 		rate *= 10
 		row += ", calculated for " + number(rate) + " MB/s"
 	}
 	r.publish(page.BillByLoad, row, "in the Raft log", fmt.Sprintf("%.0f %%", own.logShare()))
-	r.publish(page.BillByLoad, row, cpnodeName, formatDollars(own.billAt(rate).total()))
-	r.publish(page.BillByLoad, row, kafkaName, formatDollars(kafka.billAt(rate).total()))
+	r.publish(page.BillByLoad, row, cpnodeName, formatDollars(own.billAt(rate).total())+ownShortfall)
+	r.publish(page.BillByLoad, row, kafkaName, formatDollars(kafka.billAt(rate).total())+kafkaShortfall)
 }
 
 // countBill runs a load, and counts once it is steady.

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/bench/internal/page"
 	"github.com/cpnode/cpnode/internal/base/sleep"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/server/localcluster"
@@ -174,7 +175,9 @@ func (bed *failoverBed) startBulk(ctx context.Context) error {
 	bed.inBackground(ctx, func(ctx context.Context) {
 		began := now()
 		sent := s.write(ctx, recordsIn(bulkRate), bed.run.work.limit)
-		bed.run.note("written beside the clients", megabytes(sent)/(now()-began).Seconds(), " MB/s")
+		written := megabytes(sent) / (now() - began).Seconds()
+		bed.run.note("written beside the clients", written, " MB/s")
+		bed.run.publish(page.Failover, "other load", bed.scenario.heading, number(written)+" MB/s")
 	})
 	return nil
 }

@@ -6,7 +6,7 @@ import (
 	"github.com/cpnode/cpnode/bench/internal/page"
 )
 
-// publish records the scenario's column of BENCHMARKS.md, where the clients of a library share a row.
+// publish records the scenario's column of BENCHMARKS.md, where the producers of a library share a row, and so do its consumers.
 func (results failoverResults) publish(r *run, s failoverScenario) {
 	table := page.Failover
 	if s.fault == faultFreeze {
@@ -22,7 +22,11 @@ func (results failoverResults) publish(r *run, s failoverScenario) {
 	clients := results.matching(func(k clientKind) bool { return k.role != tableRole })
 	publishPauses("**all clients**", clients)
 	for _, library := range failoverLibraries() {
-		publishPauses(libraryTitle(library.name), results.matching(func(k clientKind) bool { return k.library == library.name }))
+		own := func(writes bool) []clientResult {
+			return results.matching(func(k clientKind) bool { return k.library == library.name && k.role.writes() == writes })
+		}
+		publishPauses(libraryTitle(library.name)+", producers", own(true))
+		publishPauses(libraryTitle(library.name)+", consumers", own(false))
 	}
 	if s.fault == faultKill {
 		publishPauses("commits of a table", results.matching(func(k clientKind) bool { return k.role == tableRole }))
@@ -40,7 +44,11 @@ func (results failoverResults) publish(r *run, s failoverScenario) {
 			stuck++
 		}
 	}
-	r.publish(table, "clients that had not recovered", s.heading, fmt.Sprintf("%d of %d", stuck, len(clients)))
+	notRecovered := fmt.Sprintf("%d of %d", stuck, len(clients))
+	if s.onKafka() {
+		notRecovered += fmt.Sprintf(", after %.0f s", kafkaRecoveryLimit.Seconds())
+	}
+	r.publish(table, "clients that had not recovered", s.heading, notRecovered)
 	r.publish(table, "lost records", s.heading, number(lost))
 	r.publish(table, "failed records of producers", s.heading, number(failed))
 	r.publish(table, "duplicated or reordered records of producers", s.heading, number(repeated))

@@ -13,6 +13,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/cpnode/cpnode/bench/internal/page"
 )
 
 const javaPartitions = 48
@@ -61,8 +63,12 @@ func javaDefaults(ctx context.Context, r *run) error {
 	r.atLeast("MB/s against Apache Kafka's", ratio(own.rate(own.written), kafka.rate(kafka.written)), 1, " times")
 
 	const row = "four Java producers with default settings"
-	r.publishThroughput(row, cpnodeName, own.rate(own.written), own.efficiency(own.written))
-	r.publishThroughput(row, kafkaName, kafka.rate(kafka.written), kafka.efficiency(kafka.written))
+	publish := func(system string, c billCounts) {
+		r.publishThroughput(row, system, c.rate(c.written), c.efficiency(c.written))
+		r.publish(page.Throughput, "their consumer group", system, number(c.rate(c.read))+" MB/s")
+	}
+	publish(cpnodeName, own)
+	publish(kafkaName, kafka)
 	return nil
 }
 

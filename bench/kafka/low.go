@@ -3,6 +3,7 @@ package kafka
 import (
 	"context"
 	"errors"
+	"fmt"
 	"math"
 	"time"
 
@@ -87,7 +88,11 @@ func (p *peer) lowFlow(ctx context.Context, name string, route route, warmUp tim
 	r.noteLatency(name+", produce", f.produce)
 	r.reportRate(f.written, f.offered)
 	r.note(name+", brokers' CPU", f.cpuPercent(), " % of a core")
-	r.publish(page.WritePaths, "produce p50", name, f.produce.formatQuantile(0.5)+shortfall(f.written, f.offered))
+	p50 := f.produce.formatQuantile(0.5) + shortfall(f.written, f.offered)
+	if route == viaLog && f.logShare() < 100*sustainedShare { // the share is NaN for Apache Kafka
+		p50 += fmt.Sprintf(" (only %.0f %% in the Raft log)", f.logShare())
+	}
+	r.publish(page.WritePaths, "produce p50", name, p50)
 	r.publish(page.WritePaths, "produce p99", name, f.produce.formatQuantile(0.99))
 	r.publish(page.WritePaths, "CPU of three brokers", name, formatCores(f.cpuPercent()/100))
 	return f, l.verify(ctx, "b", l.partitions)

@@ -91,6 +91,9 @@ func (m matrixResult) report(r *run) {
 	r.report("a month "+atFullRate, m.fullBill().String(), m.costTarget())
 }
 
+// minIdlePercent is the idle time of the machine below which BENCHMARKS.md marks a row as short of CPU.
+const minIdlePercent = 10
+
 func (m matrixResult) publish(r *run) {
 	c := m.steady
 	row := fmt.Sprint(libraryTitle(m.row.client.name), ", ", m.row.producers)
@@ -101,7 +104,12 @@ func (m matrixResult) publish(r *run) {
 		row += " with keys"
 	}
 	r.publish(page.BillByClient, row, "in the Raft log", fmt.Sprintf("%.0f %%", c.logShare()))
-	r.publish(page.BillByClient, row, "p50", m.produce.formatQuantile(0.5)+shortfall(c.rate(c.written), m.row.offeredRate()))
+	p50 := m.produce.formatQuantile(0.5) + shortfall(c.rate(c.written), m.row.offeredRate())
+	if m.idlePercent < minIdlePercent {
+		p50 += " †"
+	}
+	r.publish(page.BillByClient, row, "p50", p50)
+	r.publish(page.BillByClient, row, "cores", fmt.Sprintf("%.2f", c.cpuPercent()/100))
 	r.publish(page.BillByClient, row, "batches a second", number(m.fullBatchRate()))
 	r.publishBill(row, m.fullBill())
 }

@@ -2,6 +2,7 @@ package kafka
 
 import (
 	"fmt"
+	"math"
 
 	"github.com/cpnode/cpnode/bench/internal/page"
 )
@@ -31,7 +32,7 @@ func formatCores(cores float64) string { return fmt.Sprintf("%.2f cores", cores)
 
 func formatMemory(bytes int64) string { return number(bytes/mebi) + " MiB" }
 
-func formatDollars(dollars float64) string { return "$" + number(int64(dollars+0.5)) }
+func formatDollars(dollars float64) string { return "$" + number(math.Round(dollars)) }
 
 // publishBill fills the columns of a row that show the bill by cause.
 func (r *run) publishBill(row string, b bill) {

@@ -72,5 +72,9 @@ func (c checkpoint) save(results map[string]stepResult) error {
 	if err := os.MkdirAll(filepath.Dir(string(c)), 0o755); err != nil {
 		return err
 	}
-	return os.WriteFile(string(c), content, 0o644)
+	temporary := string(c) + ".new"
+	if err := os.WriteFile(temporary, content, 0o644); err != nil {
+		return err
+	}
+	return os.Rename(temporary, string(c))
 }

@@ -63,19 +63,25 @@ func run(quick bool) error {
 	}
 	cells = append(cells, describeRun("commit", "`"+commit+"`"), describeRun("date", time.Now().UTC().Format(time.DateOnly)),
 		describeRun("duration", fmt.Sprintf("%.0f minutes", took.Minutes())))
+	// The scripts of the clients are read during the run, so a change since its start would mix two sources.
+	if atEnd, err := currentCommit(ctx); err != nil || atEnd != commit {
+		return errors.Join(fmt.Errorf("the source has changed during the run, which began at %s", commit), err)
+	}
 	if err := writePage(cells, quick); err != nil {
 		return err
 	}
-	return os.Remove(string(saved))
+	fmt.Fprintf(os.Stderr, "finished; to measure this commit again, delete %s\n", saved)
+	return nil
 }
 
-// currentCommit fails if anything but Markdown files differs from the commit, because the page would then name the wrong source.
+// currentCommit returns the last commit that has changed more than Markdown files. It fails if any other file has uncommitted changes,
+// because the page would then name the wrong source.
 func currentCommit(ctx context.Context) (string, error) {
 	if _, err := os.Stat(pagePath); err != nil {
 		return "", fmt.Errorf("the working directory must be the root of a checkout: %w", err)
 	}
 	changes, statusErr := exec.CommandContext(ctx, "git", "status", "--porcelain", "--", ":!*.md").Output()
-	commit, commitErr := exec.CommandContext(ctx, "git", "rev-parse", "--short=8", "HEAD").Output()
+	commit, commitErr := exec.CommandContext(ctx, "git", "log", "-1", "--format=%h", "--", ":!*.md").Output()
 	if err := errors.Join(statusErr, commitErr); err != nil {
 		return "", fmt.Errorf("git: %w", err)
 	}

@@ -52,3 +52,10 @@ func TestAnInterruptedStepIsNotSaved(t *testing.T) {
 	require.ErrorIs(t, err, context.Canceled)
 	require.NoFileExists(t, string(saved))
 }
+
+func TestUnmeasuredFiguresFailTheirStep(t *testing.T) {
+	require.NoError(t, checkMeasured([]page.Cell{describeRun("p99", "17 ms")}))
+	for _, text := range []string{"n/a ms", "NaN %"} {
+		require.ErrorContains(t, checkMeasured([]page.Cell{describeRun("p99", text)}), `the row "p99"`)
+	}
+}

@@ -77,10 +77,20 @@ func (s setup) steps() (steps []step) {
 			if err != nil {
 				return nil, err
 			}
-			return report.Cells, nil
+			return report.Cells, checkMeasured(report.Cells)
 		}})
 	}
 	return append(steps, step{"etcd", s.compareWithEtcd})
+}
+
+// checkMeasured rejects a figure that a workload could not measure, such as a p99 of records that did not all arrive.
+func checkMeasured(cells []page.Cell) error {
+	for _, cell := range cells {
+		if strings.Contains(cell.Text, "n/a") || strings.Contains(cell.Text, "NaN") {
+			return fmt.Errorf("the row %q of the table %q has no figure in the column %q", cell.Row, cell.Table, cell.Column)
+		}
+	}
+	return nil
 }
 
 // complete adds the options that all workloads share.

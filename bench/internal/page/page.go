@@ -48,6 +48,9 @@ func Fill(document string, cells []Cell) (string, error) {
 			continue
 		}
 		lines := strings.Split(paragraph, "\n")
+		if slices.ContainsFunc(lines, func(line string) bool { return !strings.HasPrefix(line, "|") }) {
+			return "", fmt.Errorf("the table that begins with %q must be followed by an empty line", lines[0])
+		}
 		headings := strings.Split(strings.Trim(lines[0], "| "), " | ")
 		table := Table(headings[0])
 		rows, err := formatRows(headings, unplaced[table])

@@ -62,3 +62,8 @@ func TestFillRejectsARunThatDoesNotMatchThePage(t *testing.T) {
 		require.ErrorContains(t, err, want)
 	}
 }
+
+func TestFillKeepsProseThatTouchesATable(t *testing.T) {
+	_, err := Fill(document+"A sentence.\n", measuredCells())
+	require.ErrorContains(t, err, "must be followed by an empty line")
+}

@@ -22,7 +22,7 @@ type stepResult struct {
 }
 
 // runSteps runs the steps that have no saved result. It returns the cells of all steps in order, and the sum of their durations.
-// A failed step does not stop the later steps.
+// A failed step does not stop the later steps, unless the machine is the cause.
 func (c checkpoint) runSteps(ctx context.Context, steps []step) (cells []page.Cell, took time.Duration, failed error) {
 	results, err := c.load()
 	if err != nil {
@@ -35,6 +35,9 @@ func (c checkpoint) runSteps(ctx context.Context, steps []step) (cells []page.Ce
 			measured, err := s.measure(ctx)
 			if ctx.Err() != nil {
 				return nil, 0, errors.Join(failed, context.Cause(ctx))
+			}
+			if errors.Is(err, errDisturbed) {
+				return nil, 0, errors.Join(failed, err)
 			}
 			if err != nil {
 				failed = errors.Join(failed, err)

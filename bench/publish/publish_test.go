@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"path/filepath"
+	"strconv"
 	"testing"
 
+	"github.com/prometheus/procfs"
 	"github.com/stretchr/testify/require"
 
 	"github.com/cpnode/cpnode/bench/internal/page"
@@ -58,4 +60,25 @@ func TestUnmeasuredFiguresFailTheirStep(t *testing.T) {
 	for _, text := range []string{"n/a ms", "NaN %"} {
 		require.ErrorContains(t, checkMeasured([]page.Cell{describeRun("p99", text)}), `the row "p99"`)
 	}
+}
+
+func TestAStepIsRepeatedWhileTheHypervisorTakesCPUTime(t *testing.T) {
+	// Each attempt takes 100 s of CPU time, of which the given seconds are stolen.
+	measureWith := func(stolen ...float64) ([]page.Cell, error) {
+		var cpu procfs.CPUStat
+		attempts := 0
+		s := step{"a", func(context.Context) ([]page.Cell, error) {
+			cpu.Steal += stolen[attempts]
+			cpu.User += 100 - stolen[attempts]
+			attempts++
+			return []page.Cell{describeRun("attempt", strconv.Itoa(attempts))}, nil
+		}}
+		return s.undisturbed(func() (procfs.CPUStat, error) { return cpu, nil }).measure(t.Context())
+	}
+
+	cells, err := measureWith(40, 5)
+	require.NoError(t, err)
+	require.Equal(t, []page.Cell{describeRun("attempt", "2")}, cells)
+	_, err = measureWith(40, 6, 30)
+	require.ErrorIs(t, err, errDisturbed)
 }

@@ -80,7 +80,13 @@ func (s setup) steps() (steps []step) {
 			return report.Cells, checkMeasured(report.Cells)
 		}})
 	}
-	return append(steps, step{"etcd", s.compareWithEtcd})
+	steps = append(steps, step{"etcd", s.compareWithEtcd})
+	if !s.quick {
+		for i := range steps {
+			steps[i] = steps[i].undisturbed(readMachineCPU)
+		}
+	}
+	return steps
 }
 
 // checkMeasured rejects a figure that a workload could not measure, such as a p99 of records that did not all arrive.

@@ -99,9 +99,13 @@ func TestNothingExpiresWhileTheClusterClockIsAhead(t *testing.T) {
 	simtime.Run(t, func(t *testing.T) {
 		clock := &wrongClock{}
 		n := single(t, func(c *Config) { c.Now, c.clockResetDelay = clock.now, time.Hour })
+		_, err := n.Propose(t.Context(), &ops.IsSafeToDeleteFileRequest{ObjectKey: "fenced", Fence: true})
+		require.NoError(t, err)
 		clock.set(tenDays)
 		commitAt(t, n, "ahead")
 		clock.set(0)
+		_, err = n.Propose(t.Context(), commitOf("fenced", 0))
+		requireCode(t, err, ops.ObjectKeyFenced)
 		for round := range 3 {
 			commitAt(t, n, fmt.Sprint("round ", round))
 			require.Zero(t, deleted(t, n))

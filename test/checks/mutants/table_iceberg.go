@@ -47,7 +47,7 @@ var icebergMutations = []mutation.Row{
 	{"upsert round repeats an erased record", "tables/internal/convert/upserts.go",
 		", isStale: u.isLookingBack", "", test("./tables/internal/convert", "TestALateRecordDoesNotUndoWhatFollowedItInAnotherPartition")},
 	{"table does not count a value in a second column", "tables/internal/datafile/misses.go",
-		"case s.isDisplaced:", "case s.isDisplaced && isJoined:", test("./server", "TestARewriteCountsTheMissedRowsAgain")},
+		"case s.isDisplaced:", "case s.isDisplaced && isJoined:", test("./server", "TestASplitStaysIfAJoinWouldChangeAValue")},
 	{"table does not count another spelling", "tables/internal/datafile/misses.go",
 		"case s.earlierSpellings != nil:", "case s.earlierSpellings != nil && isJoined:",
 		test("./tables/internal/convert", "TestATableEqualsItsSourceOrReportsWhyNot")},

@@ -19,14 +19,23 @@ type checkpoint string
 type stepResult struct {
 	Cells []page.Cell
 	Took  time.Duration
+	Ended time.Time
 }
 
-// runSteps runs the steps that have no saved result. It returns the cells of all steps in order, and the sum of their durations.
-// A failed step does not stop the later steps, unless the machine is the cause.
-func (c checkpoint) runSteps(ctx context.Context, steps []step) (cells []page.Cell, took time.Duration, failed error) {
+func (r *stepResult) add(other stepResult) {
+	r.Cells = append(r.Cells, other.Cells...)
+	r.Took += other.Took
+	if other.Ended.After(r.Ended) {
+		r.Ended = other.Ended
+	}
+}
+
+// runSteps runs the steps that have no saved result. It returns the combined result of all steps.
+// A failed step does not stop the later steps, unless the machine or the checkout is the cause.
+func (c checkpoint) runSteps(ctx context.Context, steps []step) (all stepResult, failed error) {
 	results, err := c.load()
 	if err != nil {
-		return nil, 0, fmt.Errorf("%s: %w; delete the file to start again", c, err)
+		return all, fmt.Errorf("%s: %w; delete the file to start again", c, err)
 	}
 	for i, s := range steps {
 		if _, isFinished := results[s.name]; !isFinished {
@@ -34,24 +43,23 @@ func (c checkpoint) runSteps(ctx context.Context, steps []step) (cells []page.Ce
 			began := time.Now()
 			measured, err := s.measure(ctx)
 			if ctx.Err() != nil {
-				return nil, 0, errors.Join(failed, context.Cause(ctx))
+				return all, errors.Join(failed, context.Cause(ctx))
 			}
-			if errors.Is(err, errDisturbed) {
-				return nil, 0, errors.Join(failed, err)
+			if errors.Is(err, errDisturbed) || errors.Is(err, errSourceChanged) {
+				return all, errors.Join(failed, err)
 			}
 			if err != nil {
 				failed = errors.Join(failed, err)
 				continue
 			}
-			results[s.name] = stepResult{Cells: measured, Took: time.Since(began)}
+			results[s.name] = stepResult{Cells: measured, Took: time.Since(began), Ended: time.Now()}
 			if err := c.save(results); err != nil {
-				return nil, 0, err
+				return all, err
 			}
 		}
-		cells = append(cells, results[s.name].Cells...)
-		took += results[s.name].Took
+		all.add(results[s.name])
 	}
-	return cells, took, failed
+	return all, failed
 }
 
 // load returns the saved results by the names of their steps.

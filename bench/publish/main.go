@@ -1,20 +1,18 @@
 // Command publish measures every figure of BENCHMARKS.md on the current commit, and writes the page's tables. `make benchmarks` runs it
 // in the root of a checkout.
 //
-// The results of finished steps are kept in bin/, so that a run which has failed or was interrupted resumes on the same commit.
-// --quick tries all steps with small sizes, and prints the page instead of writing it.
+// The results of finished steps are kept in bin/, so that a run which has failed or was interrupted resumes with the same commit
+// and Go version. --quick tries all steps with small sizes, and prints the page instead of writing it.
 package main
 
 import (
 	"context"
-	"errors"
 	"flag"
 	"fmt"
 	"os"
-	"os/exec"
 	"os/signal"
 	"path/filepath"
-	"strings"
+	"runtime"
 	"syscall"
 	"time"
 
@@ -53,42 +51,25 @@ func run(quick bool) error {
 		return fmt.Errorf("building cpnode: %w", err)
 	}
 
-	saved := checkpoint(filepath.Join("bin", "benchmarks-"+commit+".json"))
+	saved := checkpoint(filepath.Join("bin", "benchmarks-"+commit+"-"+runtime.Version()+".json"))
 	if quick {
 		saved += ".quick"
 	}
-	cells, took, err := saved.runSteps(ctx, s.steps())
+	steps := s.steps()
+	for i := range steps {
+		steps[i] = steps[i].onCommit(commit, currentCommit)
+	}
+	all, err := saved.runSteps(ctx, steps)
 	if err != nil {
 		return fmt.Errorf("%w\n%s is unchanged; run the command again to repeat only the unfinished steps", err, pagePath)
 	}
-	cells = append(cells, describeRun("commit", "`"+commit+"`"), describeRun("date", time.Now().UTC().Format(time.DateOnly)),
-		describeRun("duration", fmt.Sprintf("%.0f minutes", took.Minutes())))
-	// The scripts of the clients are read during the run, so a change since its start would mix two sources.
-	if atEnd, err := currentCommit(ctx); err != nil || atEnd != commit {
-		return errors.Join(fmt.Errorf("the source has changed during the run, which began at %s", commit), err)
-	}
-	if err := writePage(cells, quick); err != nil {
+	all.Cells = append(all.Cells, describeRun("commit", "`"+commit+"`"), describeRun("date", all.Ended.UTC().Format(time.DateOnly)),
+		describeRun("duration", fmt.Sprintf("%.0f minutes", all.Took.Minutes())))
+	if err := writePage(all.Cells, quick); err != nil {
 		return err
 	}
 	fmt.Fprintf(os.Stderr, "finished; to measure this commit again, delete %s\n", saved)
 	return nil
-}
-
-// currentCommit returns the last commit that has changed more than Markdown files. It fails if any other file has uncommitted changes,
-// because the page would then name the wrong source.
-func currentCommit(ctx context.Context) (string, error) {
-	if _, err := os.Stat(pagePath); err != nil {
-		return "", fmt.Errorf("the working directory must be the root of a checkout: %w", err)
-	}
-	changes, statusErr := exec.CommandContext(ctx, "git", "status", "--porcelain", "--", ":!*.md").Output()
-	commit, commitErr := exec.CommandContext(ctx, "git", "log", "-1", "--format=%h", "--", ":!*.md").Output()
-	if err := errors.Join(statusErr, commitErr); err != nil {
-		return "", fmt.Errorf("git: %w", err)
-	}
-	if len(changes) > 0 {
-		return "", fmt.Errorf("the figures must come from one commit, so commit or stash these changes:\n%s", changes)
-	}
-	return strings.TrimSpace(string(commit)), nil
 }
 
 func writePage(cells []page.Cell, quick bool) error {

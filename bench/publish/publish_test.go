@@ -36,22 +36,37 @@ func TestASecondRunRepeatsOnlyTheFailedSteps(t *testing.T) {
 	}
 	saved := checkpoint(filepath.Join(t.TempDir(), "bin", "results.json"))
 
-	_, _, err := saved.runSteps(t.Context(), []step{stepOf("a", nil), stepOf("b", failure), stepOf("c", nil)})
+	_, err := saved.runSteps(t.Context(), []step{stepOf("a", nil), stepOf("b", failure), stepOf("c", nil)})
 	require.ErrorIs(t, err, failure)
-	cells, _, err := saved.runSteps(t.Context(), []step{stepOf("a", nil), stepOf("b", nil), stepOf("c", nil)})
+	all, err := saved.runSteps(t.Context(), []step{stepOf("a", nil), stepOf("b", nil), stepOf("c", nil)})
 	require.NoError(t, err)
 	require.Equal(t, []string{"a", "b", "c", "b"}, ran)
-	require.Equal(t, []page.Cell{describeRun("a", "measured"), describeRun("b", "measured"), describeRun("c", "measured")}, cells)
+	require.Equal(t, []page.Cell{describeRun("a", "measured"), describeRun("b", "measured"), describeRun("c", "measured")}, all.Cells)
 }
 
 func TestAnInterruptedStepIsNotSaved(t *testing.T) {
 	ctx, interrupt := context.WithCancel(t.Context())
 	saved := checkpoint(filepath.Join(t.TempDir(), "results.json"))
-	_, _, err := saved.runSteps(ctx, []step{{"a", func(context.Context) ([]page.Cell, error) {
+	_, err := saved.runSteps(ctx, []step{{"a", func(context.Context) ([]page.Cell, error) {
 		interrupt()
 		return []page.Cell{describeRun("a", "incomplete")}, nil
 	}}})
 	require.ErrorIs(t, err, context.Canceled)
+	require.NoFileExists(t, string(saved))
+}
+
+func TestAStepOnAChangedSourceIsNotSavedAndEndsTheRun(t *testing.T) {
+	commit, started := "first", 0
+	changing := step{"a", func(context.Context) ([]page.Cell, error) {
+		commit = "second"
+		started++
+		return []page.Cell{describeRun("a", "mixed")}, nil
+	}}.onCommit(commit, func(context.Context) (string, error) { return commit, nil })
+	saved := checkpoint(filepath.Join(t.TempDir(), "results.json"))
+
+	_, err := saved.runSteps(t.Context(), []step{changing, changing})
+	require.ErrorIs(t, err, errSourceChanged)
+	require.Equal(t, 1, started)
 	require.NoFileExists(t, string(saved))
 }
 

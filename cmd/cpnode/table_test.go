@@ -109,10 +109,10 @@ func TestRewritingATable(t *testing.T) {
 	at := " --endpoints http://" + s.Addresses().HTTP.Advertised
 	runSteps(t, []step{
 		{exitOK, "", "table describe orders" + at, "\nwarning +total is .*; `.* table rewrite kafka.orders`.*\nwarning +id "},
-		{exitFailed, "n\n", "table rewrite orders" + at, "(?s)total_2.*types of columns may change.*0 rows in 0 files.*aborted"},
+		{exitFailed, "n\n", "table rewrite orders" + at, "(?s)total_2.*their types may change.*0 rows in 0 files.*aborted"},
 		{exitOK, "", "table rewrite orders --yes --no-wait" + at, "is being rewritten"},
 		{exitOK, "", "table describe orders" + at, "rewrite +under way"},
-		{exitOK, "", "table list" + at, "active, split columns, rewriting"},
+		{exitOK, "", "table list" + at, "active, needs a rewrite, rewriting"},
 	})
 
 	report(ops.ReportTableRequest{Text: "the bucket is full"})

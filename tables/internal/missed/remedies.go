@@ -113,7 +113,8 @@ func (f Field) describeType(t Table) string {
 		return fmt.Sprintf("has values in a second column, for another type or spelling; %s joins the columns with the type that you "+
 			"choose; if the spellings are different fields, declare both", f.declareAs("TYPE"))
 	case declaration != nil:
-		return fmt.Sprintf("has values that do not fit the declared type %s, %s; correct the producer", declaration.Type, originals)
+		return fmt.Sprintf("has values that do not fit the declared type %s, %s; correct the producer, or declare another type with %s",
+			declaration.Type, originals, f.declareAs("TYPE"))
 	case f.Cause == WrongType:
 		return fmt.Sprintf("has values that do not fit the type of its column, %s; correct the producer, or keep every value as text "+
 			"with %s", originals, f.declareAs(columntypes.String))

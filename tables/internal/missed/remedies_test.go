@@ -15,7 +15,7 @@ func TestAFieldHasOneRemedyThatFollowsItsDeclaration(t *testing.T) {
 	for remedy, table := range map[string]Table{
 		"keep every value as text with `cpnode table rewrite TABLE --declare amount:string`$": {},
 		"`cpnode table rewrite TABLE` applies the declared type decimal.9,2.$":                {Declared: declarations, Waiting: declarations},
-		"do not fit the declared type decimal.9,2., .*; correct the producer$":                {Declared: declarations},
+		"do not fit the declared type decimal.9,2., .* --declare amount:TYPE`$":               {Declared: declarations},
 	} {
 		fields := count.Describe(table).Fields
 		require.Len(t, fields, 1)

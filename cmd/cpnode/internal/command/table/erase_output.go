@@ -99,7 +99,7 @@ func (e *erasure) warnOfUncounted() {
 	}
 	if e.result.Unsearched > 0 {
 		reason := "they have nothing in those columns, but a value that is not fully decoded; " +
-			"erase those rows by --key, or rewrite the table first"
+			"erase those rows by --key or by --column _kafka.value, or rewrite the table first"
 		if len(e.columns) == 0 {
 			reason = "their keys begin like a schema id, but were not decoded; erase those rows by " +
 				"--column, or by --key-format if the keys are binary"

@@ -143,8 +143,7 @@ func confirmRewrite(s *connection.Session, yes bool, t *ops.TableInfo) error {
 	if isRewriting(t) {
 		output.Warn(s.Cmd, "a rewrite is already under way, and this requests another")
 	}
-	output.Warn(s.Cmd, "the types of columns may change, and a table created by an earlier release "+
-		"adopts the rules for new tables; check its queries")
+	output.Warn(s.Cmd, "the table's columns and their types may change, so check its queries")
 	return guard.Confirm(s.Cmd, yes, fmt.Sprintf("Rewrite table %s, with %s?", topicinfo.TableName(t), describeSize(t)))
 }
 

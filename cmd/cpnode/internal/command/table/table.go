@@ -73,7 +73,7 @@ func stateWithTrouble(t *ops.TableInfo) string {
 		state += ", Glue failing"
 	}
 	if t.Split != "" {
-		state += ", split columns"
+		state += ", needs a rewrite"
 	}
 	if t.Missed.Rows > 0 {
 		state += ", missed rows"

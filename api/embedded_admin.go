@@ -87,7 +87,7 @@ func adminVerb[Req, Resp any, R interface {
 		run: func(ctx context.Context, e *Embedded, req ops.Request, read raftnode.ReadOptions) (any, Info, error) {
 			// Only cluster-status is a read among these verbs, and writes accept no read options.
 			if read.Level == raftnode.Stale {
-				return e.localStatus(ctx, read)
+				return e.localStatus(read)
 			}
 			response, err := call(ctx, e, req.(R))
 			return response, Info{AppliedIndex: e.node.Status().AppliedIndex}, err
@@ -134,7 +134,7 @@ func clusterStatus(ctx context.Context, e *Embedded, _ *ClusterStatusRequest) (*
 	if w := e.workers.Load(); w != nil && w.Objects != nil {
 		response.Objects = w.Objects.Status()
 	}
-	e.reportErasureBound(ctx, response)
+	e.reportErasureBound(response)
 	response.Archive.InheritedHoldUntil = e.inheritedHoldUntil(ctx)
 	for i, m := range s.Members {
 		response.Members[i] = MemberStatus{
@@ -167,7 +167,7 @@ func markerOf(r raftnode.StoreReport) string {
 }
 
 // localStatus returns the cluster's status as far as this node knows it, without contacting another node. What it does not know is -1.
-func (e *Embedded) localStatus(ctx context.Context, read raftnode.ReadOptions) (any, Info, error) {
+func (e *Embedded) localStatus(read raftnode.ReadOptions) (any, Info, error) {
 	if read.MinIndex > 0 || read.MaxStaleness > 0 {
 		return nil, Info{}, ops.Errorf(ops.InvalidRequest, "min_index, max_staleness_ms: apply only to reads of the state")
 	}
@@ -179,7 +179,7 @@ func (e *Embedded) localStatus(ctx context.Context, read raftnode.ReadOptions) (
 		DeletionWaitsMs:   s.Clock.Waits.Milliseconds(), DeletionWaitsFor: s.Clock.WaitsFor,
 		Members: []MemberStatus{},
 	}
-	e.reportErasureBound(ctx, response)
+	e.reportErasureBound(response)
 	peers := s.Peers
 	if !slices.ContainsFunc(peers, func(p raftnode.Peer) bool { return p.ID == s.NodeID }) {
 		// The node is not a member yet, or no longer.

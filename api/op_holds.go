@@ -33,7 +33,7 @@ func (h *DeletionHooks) holdLimit() time.Duration {
 
 // reportErasureBound sets the erasure bound in a status. The bound allows LongestHold for the deletion of an emptied object, so a longer
 // grace period or active hold extends the bound by the difference.
-func (e *Embedded) reportErasureBound(ctx context.Context, status *ClusterStatusResponse) {
+func (e *Embedded) reportErasureBound(status *ClusterStatusResponse) {
 	w := e.workers.Load()
 	if w == nil || w.Deletion.ErasureBound == 0 {
 		return
@@ -43,8 +43,8 @@ func (e *Embedded) reportErasureBound(ctx context.Context, status *ClusterStatus
 	if hooks.Grace != nil {
 		keptMs = hooks.Grace().Milliseconds()
 	}
-	// A status must be available even if the state cannot be read.
-	_, _ = e.node.View(ctx, raftnode.ReadOptions{Level: raftnode.Stale}, func(tx *store.ReadTx) error {
+	// A status must be available at once, even if the node has no state yet, or cannot read it.
+	_ = e.node.ViewNow(func(tx *store.ReadTx) error {
 		holds, err := tx.Holds()
 		for _, h := range holds {
 			if h.Until > e.nowMs() {

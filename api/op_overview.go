@@ -127,7 +127,7 @@ func clusterHealth(
 	ctx, cancel := context.WithTimeout(ctx, leaderStatusTimeout)
 	defer cancel()
 	status, leaderErr := e.ClusterStatus(ctx, &ClusterStatusRequest{})
-	own, info, err := e.localStatus(ctx, read)
+	own, info, err := e.localStatus(read)
 	if err != nil {
 		return nil, raftnode.ReadInfo{}, err
 	}

@@ -97,9 +97,10 @@ func (k Key) isCommon() bool {
 // commonKeyNames are the keys with which the reference begins, in the order in which a deployment meets them.
 var commonKeyNames = []string{
 	"node.id", "data.dir", "peers", "raft.addr", "raft.tls.cert.file", "raft.tls.key.file", "raft.tls.ca.file",
-	"object.store.url", "object.store.access.key", "object.store.secret.key.file",
+	"object.store.url", "object.store.endpoint", "object.store.access.key", "object.store.secret.key.file",
 	"kafka.listen.addr", "kafka.advertised.addr", "kafka.tls.listen.addr", "kafka.tls.advertised.addr",
-	"https.addr", "tls.cert.file", "tls.key.file", "broker.rack", "client.subnet.zone.map", "schema.registry.tls.addr",
+	"https.addr", "tls.cert.file", "tls.key.file", "access.initially.on", "admin.passwords.dir",
+	"broker.rack", "client.subnet.zone.map", "schema.registry.tls.addr",
 	"log.retention.hours", "auto.create.topics.enable", "max.message.bytes", "migration.source.file", "log.level",
 }
 

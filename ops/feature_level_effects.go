@@ -21,8 +21,7 @@ var levelEffects = []struct {
 	{11, "A new __consumer_offsets shows the offsets of all groups to whoever may read that topic."},
 	{12, "Each table gets one snapshot without changes, and reports the rows that it missed earlier."},
 	{13, "Brokers keep connections to each other at broker.peer.addr, and fence a crashed broker without waiting for its session."},
-	{13, "If a deleted topic was created again, the old table yields its name to the new table, and the topic's ACLs no longer grant " +
-		"access to the old table."},
+	{13, "If a deleted topic was created again, the old table yields its name to the new table."},
 	{13, "Each table joins the columns of a field that has several types or spellings, if no value changes. New rows wait meanwhile, " +
 		"and columns such as amount_2 disappear."},
 	{13, "The ACLs of a topic no longer apply to the table of an earlier topic with the same name."},

@@ -35,7 +35,7 @@ func (n *Node) eraseRegularly() {
 	}
 	if n.log.Kind() == LogStoreBoltDB {
 		n.logger.Warn("reclaim.max.dead.age.ms does not cover the free pages of " + datadir.LogFile + ", which holds the raft log; " +
-			"replace this node with a node that has raft.log.store=wal: see docs/operating.md")
+			"replace this node with a node that has raft.log.store=wal: see docs/operating.md#raft-log-storage")
 	}
 	var erased uint64 // the applied index before the last complete pass over the state file
 	previous := n.fsm.Applied()

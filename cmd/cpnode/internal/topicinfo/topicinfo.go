@@ -57,5 +57,5 @@ func PrintDeleted(p *output.Printer, topics []ops.TopicInfo, none string) {
 	for _, t := range topics {
 		p.Row(t.TopicName, t.TopicID.String(), t.Partitions, output.Time(t.DeletedAt), output.Time(cmp.Or(t.PurgeAt, -1)))
 	}
-	p.TableOr(none, "NAME", "ID", "LOGS LEFT", "DELETED", "RESTORABLE UNTIL")
+	p.TableOr(none, "NAME", "ID", "PARTITIONS LEFT", "DELETED", "RESTORABLE UNTIL")
 }

@@ -257,6 +257,8 @@ func printArchiveStatus(p *output.Printer, a api.ArchiveStatus) {
 		p.Linef("archive: %s; deletion waits", a.State)
 	case a.State != "owner":
 		p.Line("archive: " + cmp.Or(a.State, "none"))
+	case a.ArchivedIndex == 0 && a.Problem != "":
+		p.Line("archive: failing, at an unknown position")
 	case a.LagMs == 0 && a.Problem != "":
 		p.Linef("archive: at index %d, failing", a.ArchivedIndex)
 	case a.LagMs == 0:

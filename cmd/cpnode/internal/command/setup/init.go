@@ -268,7 +268,7 @@ func printInit(
 		for _, h := range result.Hosts {
 			p.Row(h.Host, h.Role, h.Zone, h.Folder)
 		}
-		p.Table("HOST", "ROLE", "ZONE", "FOLDER")
+		p.Table("HOST", "ROLE", "ZONE", "DIRECTORY")
 		if expiry != "" {
 			p.Linef("\n%s", expiry)
 		}

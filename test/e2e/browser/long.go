@@ -45,7 +45,9 @@ func (l *longLog) fill(ctx context.Context) {
 	small := kgo.ProducerBatchMaxBytes(500_000) // else the rows are too large to be merged
 	producer := must.Get(kgo.NewClient(kgo.SeedBrokers(l.cluster.KafkaAddrs()...), kgo.MaxBufferedRecords(500_000), kgo.DefaultProduceTopic(longTopic), small))
 	defer producer.Close()
-	must.Get(kadm.NewClient(producer).CreateTopic(ctx, 1, -1, nil, longTopic))
+	// With records in the Raft log between them, the partition's few rows in objects would stay unmerged.
+	configs := map[string]*string{"diskless.latency": new("bucket")}
+	must.Get(kadm.NewClient(producer).CreateTopic(ctx, 1, -1, configs, longTopic))
 	var first kgo.FirstErrPromise
 	for i := range longRecords {
 		producer.Produce(ctx, &kgo.Record{Value: fmt.Appendf(make([]byte, 0, 40), `{"event":%d,"kind":"view"}`, i)}, first.Promise())

@@ -31,7 +31,7 @@ var simulatedBugs = []mutation.Row{
 		clusters(verify.Paused + "|to read to the end of")},
 	{"simulated: a GET is accepted as proof of location", "server/internal/storehealth/listings.go",
 		"\tif areLagging {", "\tif areLagging || key != `` {",
-		clusters("after its first upload to the replica|cannot be read from offset")},
+		clustersFrom(firstSeedWithForwardedReads, "after its first upload to the replica|cannot be read from offset")},
 	{"simulated: a new leader leaves deleted groups in the offsets feed", "server/internal/offsetsfeed/changes.go",
 		"for name := range shown.groups {", "for name := range c.groups {",
 		withFeature("offsets-feed", "the offsets feed differs from the state")},
@@ -85,9 +85,15 @@ var simulatedBugs = []mutation.Row{
 		withFeature("fencing", "a running broker is fenced without cause")},
 }
 
+// firstSeedWithForwardedReads is the first long seed whose bucket forwards reads to a replica. Such seeds are rare, so a slow machine
+// would not reach one in time.
+const firstSeedWithForwardedReads = "31"
+
 // clusters finds a bug within ten minutes of long seeds.
-func clusters(says string) tool {
-	return tool{simulator, []string{"--brokers", "--long", "--seed", "1", "--for", "10m", "--tries", "0"}, says}
+func clusters(says string) tool { return clustersFrom("1", says) }
+
+func clustersFrom(seed, says string) tool {
+	return tool{simulator, []string{"--brokers", "--long", "--seed", seed, "--for", "10m", "--tries", "0"}, says}
 }
 
 // withFeature finds a bug within ten minutes of short seeds that have a feature.

@@ -53,10 +53,13 @@ final class Settings {
     }
 
     private static Set<String> keysOfCpnode() {
+        String pages = outputOf(Program.BINARY, "config", "reference") + outputOf(Program.BINARY, "config", "reference", "--tuning");
+        return Pattern.compile("(?m)^\\| `([a-z.]+)` \\|").matcher(pages).results().map(row -> row.group(1)).collect(Collectors.toSet());
+    }
+
+    private static String outputOf(String... command) {
         try {
-            Process process = new ProcessBuilder(Program.BINARY, "config", "reference").start();
-            String page = new String(process.getInputStream().readAllBytes());
-            return Pattern.compile("(?m)^\\| `([a-z.]+)` \\|").matcher(page).results().map(row -> row.group(1)).collect(Collectors.toSet());
+            return new String(new ProcessBuilder(command).start().getInputStream().readAllBytes());
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }

@@ -26,6 +26,8 @@ type State interface {
 type Config struct {
 	// SuperUsers are principals, User:NAME or Group:NAME, who may do everything.
 	SuperUsers []string
+	// InitiallyOn enforces access control while the state has no users, as on a node that has not joined its cluster yet.
+	InitiallyOn bool
 	// Logger takes refusals and changes, at a limited rate; nil drops them.
 	Logger *slog.Logger
 	// Audit gets every login, denial and change, unless it is nil.
@@ -45,6 +47,8 @@ type Guard struct {
 	logger     *slog.Logger
 	lines      lograte.Lines
 	refusals   *prometheus.CounterVec
+
+	initiallyOn bool // as in Config
 
 	audit       Auditor // nil without an audit log
 	changeLines lograte.Lines
@@ -79,6 +83,7 @@ func newGuard(state State, mirror *Mirror, config Config) *Guard {
 		g.sharedNames = g.oauth.SharedNames()
 	}
 	g.audit = config.Audit
+	g.initiallyOn = config.InitiallyOn
 	g.changeLines = lograte.Lines{Burst: changeLineBurst, For: changeLineInterval}
 	for _, principal := range config.SuperUsers {
 		if name, ok := strings.CutPrefix(strings.TrimSpace(principal), userPrefix); ok {
@@ -89,7 +94,7 @@ func newGuard(state State, mirror *Mirror, config Config) *Guard {
 		}
 	}
 	g.sessions.byHash, g.strangers.seen = map[string]session{}, map[visit]*Stranger{}
-	g.loaded.Store(newRules(&Snapshot{SuperUsers: g.superUsers, SuperGroups: g.superGroups}))
+	g.loaded.Store(newRules(&Snapshot{Access: store.Access{On: g.initiallyOn}, SuperUsers: g.superUsers, SuperGroups: g.superGroups}))
 	g.refusals = newMetrics(config.Registerer, g)
 	return g
 }

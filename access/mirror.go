@@ -38,6 +38,7 @@ func (g *Guard) Snapshot(tx *store.ReadTx) (_ *Snapshot, err error) {
 	err = errors.Join(err,
 		tx.Users(func(name string, u *store.User) { s.Users[name] = u }),
 		tx.ACLs(func(acl store.ACL) { s.ACLs = append(s.ACLs, acl) }))
+	s.Access.On = s.Access.On || g.initiallyOn && len(s.Users) == 0
 	return s, errors.Join(err, s.addDeletedUsers(tx))
 }
 

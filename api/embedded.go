@@ -85,6 +85,8 @@ type EmbeddedConfig struct {
 	Clock clockwork.Clock
 	// SuperUsers may do everything: User:NAME or Group:NAME, several with semicolons between them, as in Kafka.
 	SuperUsers string
+	// AccessInitiallyOn requires authentication while the node's state has no users.
+	AccessInitiallyOn bool
 	// Rack is the node's zone, so that brokers without disks in that zone prefer it. If it is empty, that of the node's own broker
 	// applies.
 	Rack string
@@ -174,7 +176,7 @@ func NewEmbedded(node Node, config EmbeddedConfig) *Embedded {
 	e.self = access.Identity{Kind: access.Node, Name: e.id}
 	e.guard = access.New(node, access.Config{
 		SuperUsers: strings.Split(config.SuperUsers, ";"), Logger: config.Logger, Registerer: config.Registerer, OAuth: config.OAuth,
-		Audit: config.Audit,
+		Audit: config.Audit, InitiallyOn: config.AccessInitiallyOn,
 	})
 	e.metrics = newMetrics(config.Registerer, e.memory)
 	for name, v := range verbs {

@@ -1,6 +1,7 @@
 package server_test
 
 import (
+	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
@@ -12,6 +13,19 @@ import (
 	"github.com/cpnode/cpnode/server"
 	"github.com/cpnode/cpnode/test/framework/testbed"
 )
+
+func TestAccessIsInitiallyOnBeforeTheNodeHasJoined(t *testing.T) {
+	testbed.Run(t, func(t *testbed.Bed) {
+		c := t.NodeConfig()
+		c.AccessInitiallyOn = true
+		c.AdminPasswordsDir = t.TempDir()
+		c.HTTPAddr = t.FreeAddr()
+		t.StartNode(t.MemberConfig(c, t.ThreePeers(), 0))
+
+		status, body := t.Request(http.MethodPut, "http://"+c.HTTPAddr+"/log-level", `{"level":"debug"}`, nil)
+		require.Equal(t, http.StatusUnauthorized, status, body)
+	})
+}
 
 func TestAccessIsInitiallyOnButCanBeTurnedOff(t *testing.T) {
 	testbed.Run(t, func(t *testbed.Bed) {

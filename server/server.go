@@ -165,7 +165,7 @@ func (s *Server) openNode() (err error) {
 	s.plane = api.NewEmbedded(s.node, api.EmbeddedConfig{
 		Limits: c.Node.Settings.Limits, RequestMemory: c.RequestMemory, SuperUsers: strings.Join(c.SuperPrincipals(), ";"),
 		Logger: s.logger, Registerer: s.registry, Rack: c.Kafka.Rack, OAuth: s.verifier, Audit: audit,
-		Mutations: s.quotas.AdmitMutations,
+		Mutations: s.quotas.AdmitMutations, AccessInitiallyOn: c.AccessInitiallyOn,
 	})
 	s.background(func(ctx context.Context) { s.quotas.Follow(ctx, s.plane, s.logger) })
 	if c.PrivateObjects { // after the node, because it may lie in the data directory, which must begin empty

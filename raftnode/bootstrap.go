@@ -54,7 +54,6 @@ func (m *members) formCluster(ctx context.Context) error {
 		if done || err != nil {
 			return err
 		}
-		slices.Sort(waiting)
 		reason := strings.Join(waiting, "; ")
 		m.waitReason.Store(&memberProblem{m.formCode(replies), reason})
 		m.logLimiter.Say(reason, func() { m.logger.Info("waiting to join a cluster", "for", reason) })
@@ -177,6 +176,7 @@ func describeClusters(clusters map[peer.ClusterID][]string) (waiting []string) {
 		waiting = append(waiting,
 			fmt.Sprintf("%s: belongs to cluster %s; the peers belong to different clusters", strings.Join(names, ", "), cluster))
 	}
+	slices.Sort(waiting)
 	return waiting
 }
 

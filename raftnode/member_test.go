@@ -259,7 +259,7 @@ func TestTwoWipedNodesDoNotOutvoteTheThird(t *testing.T) {
 		}
 		for i := range c.nodes {
 			if i != survivor {
-				waitsFor(t, c.nodes[i], "2 of 3 voters have lost their data: see cpnode recover")
+				waitsFor(t, c.nodes[i], "not part of a cluster yet: 2 of 3 voters have lost their data: see cpnode recover")
 			}
 		}
 		eventually(t, func() bool { return c.nodes[survivor].Ready() != nil }, "the survivor leads no more")

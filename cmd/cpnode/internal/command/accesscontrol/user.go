@@ -54,7 +54,10 @@ func userPasswordCommand() *cobra.Command {
 		Aliases: []string{"passwd"},
 		Short:   "Change a user's password",
 		Long: `Changes a password and ends the user's web UI sessions. Tokens and authenticated
-Kafka connections stay valid; deleting the user invalidates both.`,
+Kafka connections stay valid; deleting the user invalidates both.
+
+If the user has a file in the nodes' admin.passwords.dir or broker.passwords.dir, as
+admin does, edit that file instead. The leader restores the file's password within seconds.`,
 		Example: "  cpnode user password shop",
 	}
 	return connection.Command(c, func(ctx context.Context, s *connection.Session, args []string) error {

@@ -173,7 +173,7 @@ func statusOfEach(f *connection.Flags, cmd *cobra.Command, reason error) error {
 		endpoints = endpoints[:min(1, len(endpoints))]
 	}
 	for _, endpoint := range endpoints {
-		n := nodeStatus{Endpoint: safetext.WithoutCredentials(endpoint)}
+		n := nodeStatus{Endpoint: cmp.Or(f.Login.DataDir, safetext.WithoutCredentials(endpoint))}
 		status, err := ownStatus(cmd.Context(), f, endpoint)
 		if err != nil {
 			n.Error = safetext.WithoutCredentials(connection.ExplainNoAnswer(err).Error())

@@ -43,7 +43,7 @@ func (e *Embedded) reportErasureBound(status *ClusterStatusResponse) {
 	if hooks.Grace != nil {
 		keptMs = hooks.Grace().Milliseconds()
 	}
-	// A status must be available at once, even if the node has no state yet, or cannot read it.
+	// A status must be available immediately, even if the node has no state yet, or cannot read it.
 	_ = e.node.ViewNow(func(tx *store.ReadTx) error {
 		holds, err := tx.Holds()
 		for _, h := range holds {

@@ -57,8 +57,8 @@ clean: ## Remove bin/ and dist/.
 
 ##@ Deeper tests
 
-# make lint does the vetting.
-RACE := go test -race -short -vet=off -count=1
+# make lint does the vetting. On a busy machine, the largest packages need more than Go's default timeout of 10 minutes.
+RACE := go test -race -short -vet=off -count=1 -timeout=20m
 
 race: ## Run the short tests of PACKAGES with the race detector.
 	$(RACE) $(PACKAGES)

@@ -66,7 +66,7 @@ func (w *writer) write(ctx context.Context, records ...*kgo.Record) error {
 	})
 	ctx, cancel := context.WithTimeout(ctx, passPatience)
 	defer cancel()
-	defer context.AfterFunc(ctx, w.client.Close)() // nothing else ends the retries of an idempotent producer
+	defer kafka.CloseWhenDone(ctx, w.client.Close)() // nothing else ends the retries of an idempotent producer
 	results := w.client.ProduceSync(ctx, records...)
 	w.record(func(h *verify.History) {
 		for _, result := range results {

@@ -61,7 +61,7 @@ func (r *round) writeTransactions(ctx context.Context) {
 func (r *round) transact(ctx context.Context, client *kgo.Client) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), writeTimeout)
 	defer cancel()
-	defer context.AfterFunc(ctx, client.Close)() // an idempotent producer outlasts its context
+	defer kafka.CloseWhenDone(ctx, client.Close)() // an idempotent producer outlasts its context
 	if err := client.BeginTransaction(); err != nil {
 		return err
 	}

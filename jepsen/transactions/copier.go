@@ -126,7 +126,7 @@ func (f *franzGo) copy(ctx context.Context, session *kgo.GroupTransactSession, r
 	}
 	must.Do(session.Begin())
 	// Without this, records that are in flight would outlive a cancelled context.
-	defer context.AfterFunc(ctx, session.Close)()
+	defer kafka.CloseWhenDone(ctx, session.Close)()
 	must.Do(session.ProduceSync(ctx, copies...).FirstErr())
 	txn.Since = now()
 	must.Sleep(ctx, openFor)
